@@ -25,15 +25,15 @@
 namespace ovid::entities {
 
 inline constexpr std::size_t kKeyBytesMax = 1024;
-/// This limits the names of types, methods and tasks.
+/// The limit for the names of types, methods and tasks.
 inline constexpr std::size_t kNameBytesMax = 128;
-/// This limits each state, list of arguments and result.
+/// The limit for each state, list of arguments and result.
 inline constexpr std::size_t kJsonBytesMax = std::size_t{1} << 20;
 /// The arguments of a timer are part of its identity, and so have a lower limit.
 inline constexpr std::size_t kTimerArgumentsBytesMax = std::size_t{64} << 10;
-/// This limits the sum of one handler's sends, timers and tasks.
+/// The limit for the sum of one handler's sends, timers and tasks.
 inline constexpr std::size_t kEffectsBytesMax = std::size_t{8} << 20;
-/// This limits the sum of one handler's changes to tables.
+/// The limit for the sum of one handler's changes to tables.
 inline constexpr std::size_t kTableChangesBytesMax = std::size_t{8} << 20;
 /// Each change counts this much, besides its entity, table, key and value.
 inline constexpr std::size_t kTableChangeOverheadBytes = 16;
@@ -126,8 +126,8 @@ struct Schema {
 
   std::vector<Type> types{};
   std::vector<Task> tasks{};
-  /// These are the numbers that occur in the application's code. Only tests use them, and the next
-  /// three.
+  /// The numbers that occur in the application's code. Only tests use them, and the next three
+  /// members.
   std::vector<double> constants{};
   std::vector<Comparison> comparisons{};
   std::vector<std::string> awaits{};  ///< the places of those in workflows, such as "trip.py:37"
@@ -139,7 +139,7 @@ struct Schema {
 struct Wait {
   std::string text;            ///< says what it waits for
   base::Duration unix_time{};  ///< of the step that has begun to wait
-  /// These name its run, and the one that has started it (workflow_runs.hpp). 0 is no name.
+  /// The names of its run, and of the one that has started it (workflow_runs.hpp). 0 is no name.
   std::uint64_t run = 0;
   std::uint64_t parent_run = 0;
   TraceParent trace{};  ///< It comes from the start, and outlasts restarts.
@@ -169,8 +169,8 @@ struct StoredState {
   std::uint64_t revision = 0;
   Tables tables{};  ///< Their entries are records of their own.
   std::optional<Wait> wait{};
-  /// These events have reached a workflow, and have yet to run. They are sorted, and named like the
-  /// members of a `first`. A host derives them for each handler (event_order.hpp).
+  /// The events that have reached a workflow, and have yet to run. They are sorted, and named like
+  /// the members of a `first`. A host derives them for each handler (event_order.hpp).
   std::vector<std::string> pending{};
   WorkflowEnd end{};
 
@@ -316,7 +316,7 @@ struct Outcome {
   std::vector<TimerChange> timers{};  ///< in order
   std::vector<Task> tasks{};
   std::vector<LogLine> log{};
-  /// These apply to the tasks of earlier steps, and so before `tasks` start.
+  /// Cancellations for the tasks of earlier steps, which apply before `tasks` start.
   std::vector<TaskCancellation> cancellations{};
   std::vector<TableChange> table_changes{};  ///< in order
   /// A workflow has come to this await, which is a text for people; or to its end, if it is empty.

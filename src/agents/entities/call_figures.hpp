@@ -33,7 +33,7 @@ inline constexpr std::array<std::string_view, 9> kCallOutcomeNames{
     "ok",       "refused",      "not_yet", "invalid", "not_found",
     "conflict", "not_executed", "failed",  "unknown"};
 
-/// These are the upper bounds of the buckets of latency. A last bucket has no bound.
+/// The upper bounds of the buckets of latency. A last bucket has no bound.
 inline constexpr std::array<std::int64_t, 15> kLatencyBoundsUs{
     500,     1'000,   2'500,     5'000,     10'000,    25'000,     50'000,    100'000,
     250'000, 500'000, 1'000'000, 2'500'000, 5'000'000, 10'000'000, 30'000'000};
@@ -90,7 +90,7 @@ struct MethodFigures {
 struct ApplicationFigures {
   std::uint32_t version = 0;         ///< of the box's code
   std::vector<std::string> types{};  ///< of the entities in that code
-  /// These are the methods that have been called, by names such as "Order.place".
+  /// The methods that have been called, by names such as "Order.place".
   std::map<std::string, MethodFigures> methods{};
   std::string time_zone{};  ///< of the handlers, such as "+01:00/+02:00" for January and July
 

@@ -313,7 +313,7 @@ class ImageDecoder {
   Application& application_;
   const Schema& schema_;
   DecodingFailures pending_;
-  DecodingFailures failed_;  // These events are parked, and have run before.
+  DecodingFailures failed_;  // The events that are parked, and have run before.
   bool has_arguments_ = false;
 };
 

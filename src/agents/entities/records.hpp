@@ -77,7 +77,7 @@ struct PartitionHeader {
 
 struct StoredTimer {
   base::Duration deadline{};   ///< in the time of the partition
-  base::Duration unix_time{};  ///< of the deadline, only for operators
+  base::Duration unix_time{};  ///< The date of the deadline.
   TraceParent trace{};
 
   static auto fields(auto& self) { return std::tie(self.deadline, self.unix_time); }
@@ -156,8 +156,8 @@ struct TaskProgress {
 
 /// The deadlines of one entity that have yet to be stamped (provisional_deadlines.hpp).
 struct ProvisionalDeadlines {
-  std::optional<std::uint64_t> first_task{};  ///< This sequence and all later ones are meant.
-  std::optional<base::Duration> retention{};  ///< This is the delay of its `#forget` timer.
+  std::optional<std::uint64_t> first_task{};  ///< The first sequence of those that are meant.
+  std::optional<base::Duration> retention{};  ///< The delay of its `#forget` timer.
 
   bool has_task(std::uint64_t sequence) const { return first_task && sequence >= *first_task; }
   static auto fields(auto& self) { return std::tie(self.first_task, self.retention); }
@@ -202,7 +202,7 @@ struct TimelineMark {
 
 /// The times and attempts of an open workflow's run. Its times are Unix times, and 0 if unknown.
 struct Timeline {
-  base::Duration created{};  ///< This is its time in Space::HistoryIndex.
+  base::Duration created{};  ///< Its time in Space::HistoryIndex.
   base::Duration started{};
   base::Duration restarted{};
   std::uint64_t entries = 0;  ///< of the journal

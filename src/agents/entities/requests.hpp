@@ -144,7 +144,7 @@ struct Item {
   bool is_pending = false;  ///< A parked event will run as soon as it is first in its queue.
   /// A task gets no further attempt, and `error` says why; or an open workflow has a parked event.
   bool is_parked = false;
-  /// These are the methods that wait for a task; empty if there is none, or its entity was deleted.
+  /// The methods that wait for a task; empty if there is none, or its entity was deleted.
   std::string then{};
   std::string otherwise{};
   bool is_awaited = false;  ///< A workflow waits for the outcome of this task or call.
@@ -155,7 +155,7 @@ struct Item {
   /// A finished workflow has this, with a time of 0 if it has ended below level 7. In a list of
   /// finished workflows, `error` is the shortened reason of one without a result.
   std::optional<WorkflowEnd> end{};
-  /// This comes with `workflow`, unless that has not started, or has finished and has no history.
+  /// The history of `workflow`, unless that has not started, or has finished and has none.
   std::optional<WorkflowHistory> history{};
 
   static auto fields(auto& self) {

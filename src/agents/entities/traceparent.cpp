@@ -10,7 +10,7 @@ namespace ovid::entities {
 namespace {
 
 constexpr std::string_view kTraceDigits = "0123456789abcdef";
-constexpr std::size_t kKnownTraceFlags = 3;  // These are "sampled" and "random".
+constexpr std::size_t kKnownTraceFlags = 3;  // The flags "sampled" and "random".
 
 bool is_trace_field(std::string_view field, std::size_t digits) {
   return field.size() == digits && field.find_first_not_of(kTraceDigits) == std::string_view::npos;

@@ -77,7 +77,7 @@ class Transaction {
 
   agent::Effects* effects_;
   table::Access* access_;
-  std::vector<std::string> erased_ranges_;  // These take effect before `writes_`.
+  std::vector<std::string> erased_ranges_;  // The prefixes that are erased before `writes_`.
   std::map<std::string, std::optional<std::string>, std::less<>> writes_;
   mutable std::optional<table::Table> changed_;  // has all changes, once table() has made it
   std::size_t written_bytes_ = 0;

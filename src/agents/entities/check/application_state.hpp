@@ -77,9 +77,9 @@ class ApplicationState {
     std::uint32_t version = 0;   ///< of an entity's state
     std::uint64_t revision = 0;  ///< stands for `tables`; see StoredState
     Tables tables{};
-    /// This is the value of a counter, or the attempts that a task has made against fakes.
+    /// The value of a counter, or the attempts that a task has made against fakes.
     std::uint32_t count = 0;
-    /// This tells the ids of equal tasks apart. It is 0 until an attempt has depended on the id.
+    /// What tells the ids of equal tasks apart. It is 0 until an attempt has depended on the id.
     std::uint32_t ordinal = 0;
     bool lacks_room = false;  ///< This signal waits for the next step of its workflow.
     bool has_waited = false;  ///< It has lacked room before, and so is no longer in flight.

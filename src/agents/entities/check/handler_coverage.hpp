@@ -18,7 +18,7 @@ namespace ovid::entities {
 /// Counts the handlers of one or more applications. Tasks are not among them.
 struct HandlerCount {
   std::size_t all = 0;
-  std::size_t ineffective = 0;  ///< These never ran, or were always refused.
+  std::size_t ineffective = 0;  ///< Those that never ran, or were always refused.
 
   /// Returns the clause that ends the first line of a pass; empty if all have taken effect.
   std::string clause() const;
@@ -31,7 +31,7 @@ struct HandlerCoverage {
 
     static auto fields(auto& self) { return std::tie(self.has_succeeded, self.objection); }
   };
-  /// These have an entry for all that has run, by "TYPE.METHOD" and by task, with stored names.
+  /// An entry for all that has run, by "TYPE.METHOD" and by task, with stored names.
   std::map<std::string, Ends> handlers{};
   std::map<std::string, Ends> tasks{};
   /// For each method whose parameters have rejected an invented call, this has one reason.

@@ -18,12 +18,12 @@ std::size_t history_bytes(const table::Table& table);
 
 /// The bytes that count towards each limit.
 struct ShardUsage {
-  /// This includes the backlog, and whatever exceeds the limits of `parked` and `replies`.
+  /// The data, with the backlog and whatever exceeds the limits of `parked` and `replies`.
   std::size_t data = 0;
   std::size_t backlog = 0;
   std::size_t parked = 0;
   std::size_t replies = 0;
-  std::size_t waiting_signals = 0;  ///< They are a part of `data`.
+  std::size_t waiting_signals = 0;  ///< A part of `data`.
   bool hears_of_backlog = false;    ///< Some shard has reported that its backlog is full.
 
   static ShardUsage of(const table::Table& table, const Limits& limits);

@@ -5,20 +5,18 @@
 #include <chrono>
 #include <utility>
 
+#include "agents/entities/host/decisions.hpp"
 #include "agents/entities/host/inspection.hpp"
-#include "agents/entities/host/parked_search.hpp"
 #include "agents/entities/host/provisional_deadlines.hpp"
 #include "agents/entities/host/replies.hpp"
+#include "agents/entities/host/retries.hpp"
 #include "agents/entities/host/shard_step.hpp"
 #include "agents/entities/host/task_steps.hpp"
+#include "agents/entities/host/timer_steps.hpp"
 #include "agents/entities/host/tombstones.hpp"
 #include "agents/entities/requests.hpp"
-#include "agents/entities/workflows/event_order.hpp"
 #include "agents/entities/workflows/expected_events.hpp"
 #include "agents/entities/workflows/history_store.hpp"
-#include "agents/entities/workflows/waiting_signals.hpp"
-#include "agents/entities/workflows/workflow_steps.hpp"
-#include "agents/entities/workflows/workflow_text.hpp"
 #include "core/agent/callers.hpp"
 #include "core/base/check.hpp"
 #include "core/base/match.hpp"
@@ -26,12 +24,10 @@
 namespace ovid::entities {
 namespace {
 
-constexpr base::Duration kNoDeadline = base::Duration::max();
-constexpr base::Duration kForgetRetryDelay = std::chrono::minutes(10);
 constexpr base::Duration kFreezeMax = std::chrono::seconds(60);
 
 bool has_margin(const ShardStep& step) {
-  return !refusing_limit(step.host.limits, step.usage(), {});
+  return !refusing_limit(step.records().host().limits, step.records().usage(), {});
 }
 
 /// Performs the outcome of a client's call. Without one, the step has been interrupted.
@@ -44,16 +40,16 @@ Reply conclude_call(ShardStep& step, const Message& call, const std::optional<Ou
   if (outcome->end == Outcome::End::Returned)
     step.apply(call, *outcome, idempotency_key);
   else
-    step.report_failure(call, *outcome, idempotency_key);
+    step.output().report_failure(call, *outcome, idempotency_key);
   return reply_after(*outcome);
 }
 
 Reply serve_write(ShardStep& step, const Message& call, const std::string& idempotency_key) {
   const Event& event = call.event;
-  KeyedCall keyed(step, event, idempotency_key);
+  KeyedCall keyed(step.records(), event, idempotency_key);
   if (auto earlier = keyed.earlier_reply()) return *std::move(earlier);
   const bool is_next = run_earlier_events(step, event);
-  const Demand demand{.is_new_work = !step.continues_workflow(event),
+  const Demand demand{.is_new_work = !step.records().continues_workflow(event),
                       .has_new_key = !idempotency_key.empty()};
   std::optional<Outcome> outcome;
   Reply reply;
@@ -64,9 +60,9 @@ Reply serve_write(ShardStep& step, const Message& call, const std::string& idemp
   });
   if (limit) reply = reply_at(*limit);
   if (reply.status == Status::Unavailable || is_transient(*outcome))
-    expect_event(step, call);
+    step.expect(call);
   else if (reply.status == Status::Ok || (outcome->is_answer() && has_margin(step)))
-    stop_expecting(step, call);
+    stop_expecting(step.records(), call);
   return reply;
 }
 
@@ -74,62 +70,57 @@ Reply serve_call(ShardStep& step, std::string_view text) {
   const auto parsed = parse_call(text);
   if (const auto* why = std::get_if<std::string>(&parsed)) return {Status::Invalid, *why};
   const Call& call = std::get<Call>(parsed);
-  const auto resolved = event_of(call, step.host.application->schema());
+  const auto resolved = event_of(call, step.records().schema());
   if (const auto* rejection = std::get_if<Reply>(&resolved)) return *rejection;
   const Message message{.event = std::get<Event>(resolved),
-                        .trace = step.rules.has_tracing ? call.trace : TraceParent()};
+                        .trace = step.records().rules().has_tracing ? call.trace : TraceParent()};
   if (message.event.cause == Event::Cause::Query) {
     Reply reply = conclude_call(step, message, step.run(message), {});
-    if (step.has_read_time())
-      step.effects.reply(agent::kListeners, {base::Bytes::of(time_notice_of(text))});
+    if (step.has_read_time()) step.output().notify(time_notice_of(text));
     return reply;
   }
-  if (!step.access.is_read()) return serve_write(step, message, call.idempotency_key);
-  // The caller's box has other code, in which the method is a query. Asking for the time makes the
-  // group discard this step, and repeat the call through its log.
-  step.effects.step_time();
+  if (!step.records().access().is_read()) return serve_write(step, message, call.idempotency_key);
+  // The caller's box has other code, in which the method is a query.
+  step.repeat_as_write();
   return {};
-}
-
-bool is_frozen(ShardStep& step) {
-  std::optional<base::Duration>& until = step.host.frozen_until;
-  if (until && step.records.ask_time().elapsed >= *until) until.reset();
-  return until.has_value();
 }
 
 /// Returns the bytes that this shard frees when the send is acknowledged.
 std::size_t outbox_bytes_of(const ShardStep& step, const Message& send) {
   const Partition sender = partition_of(send.from.key);
-  const auto record =
-      step.serves(sender) ? step.records.first(outbox_key(sender, send.sequence)) : std::nullopt;
+  const auto record = step.records().serves(sender)
+                          ? step.records().first(outbox_key(sender, send.sequence))
+                          : std::nullopt;
   return record ? table::Sequence::kEntryBytes + record->key.size() + record->value.size() : 0;
 }
 
 enum class Acceptance : std::uint8_t {
   Accepted,  ///< now or earlier
   NotYet,    ///< The relay's next request may succeed.
-  HeldBack,
+  TurnedAway,
 };
 
 Acceptance accept(ShardStep& step, Partition partition, const Message& message) {
-  std::string lane = lane_key(Space::Received, partition, partition_of(message.from.key));
-  const std::uint64_t received = step.records.get<std::uint64_t>(lane).value_or(0);
-  if (message.number <= received) {
-    step.effects.count_state("duplicate send ignored");
-    return Acceptance::Accepted;
-  }
-  if (message.number > received + 1) return Acceptance::NotYet;
-  if (message.version > step.host.version) {
-    step.effects.count_state("send from a later version deferred");
-    return Acceptance::HeldBack;
+  switch (decide_send(step.records(), message)) {
+    case SendOrder::Duplicate:
+      step.records().count_state("duplicate send ignored");
+      return Acceptance::Accepted;
+    case SendOrder::AfterGap:
+      return Acceptance::NotYet;
+    case SendOrder::LaterVersion:
+      step.records().count_state("send from a later version deferred");
+      return Acceptance::TurnedAway;
+    case SendOrder::Next:
+      break;
   }
   if (!run_earlier_events(step, message.event))
-    return step.is_exhausted() ? Acceptance::NotYet : Acceptance::HeldBack;
+    return step.is_exhausted() ? Acceptance::NotYet : Acceptance::TurnedAway;
   const auto dispatch = [&] { step.dispatch(message); };
-  if (step.admit({}, dispatch, outbox_bytes_of(step, message))) return Acceptance::HeldBack;
+  if (step.admit({}, dispatch, outbox_bytes_of(step, message))) return Acceptance::TurnedAway;
   if (step.is_interrupted()) return Acceptance::NotYet;
-  stop_expecting(step, message);
-  step.records.put(std::move(lane), message.number);
+  stop_expecting(step.records(), message);
+  step.records().put(lane_key(Space::Received, partition, partition_of(message.from.key)),
+                     message.number);
   return Acceptance::Accepted;
 }
 
@@ -146,32 +137,32 @@ std::optional<Message> offered_send(const Deliver& deliver, std::size_t index) {
 }
 
 Reply serve(ShardStep& step, const Deliver& deliver) {
-  Acceptance last = is_frozen(step) ? Acceptance::HeldBack : Acceptance::Accepted;
+  Acceptance last = step.is_frozen() ? Acceptance::TurnedAway : Acceptance::Accepted;
   std::size_t accepted = 0;
   while (last == Acceptance::Accepted && accepted < deliver.messages.size() &&
          !step.is_exhausted()) {
-    if (!accept_tombstone(step, deliver.partition, deliver.messages[accepted])) {
+    if (!accept_tombstone(step.records(), deliver.partition, deliver.messages[accepted])) {
       const auto send = offered_send(deliver, accepted);
       last = send ? accept(step, deliver.partition, *send) : Acceptance::NotYet;
     }
     if (last == Acceptance::Accepted) ++accepted;
   }
-  if (last == Acceptance::HeldBack)
+  if (last == Acceptance::TurnedAway)
     for (std::size_t each = accepted; each < deliver.messages.size(); ++each)
-      if (const auto send = offered_send(deliver, each)) expect_event(step, *send);
+      if (const auto send = offered_send(deliver, each)) step.expect(*send);
   for (const Message& send : deliver.waiting)
-    if (is_send_to(deliver.partition, send)) expect_event(step, send);
+    if (is_send_to(deliver.partition, send)) step.expect(send);
   return {Status::Ok, std::to_string(accepted)};
 }
 
 Reply serve(ShardStep& step, const Acknowledge& acknowledge) {
-  if (is_frozen(step)) return {Status::Unavailable, "the shard is frozen for a backup or a drop"};
+  if (step.is_frozen()) return {Status::Unavailable, "the shard is frozen for a backup or a drop"};
   for (const std::uint64_t sequence : acknowledge.sequences)
     if (std::string key = outbox_key(acknowledge.partition, sequence);
-        step.records.table().find(key))
-      step.records.erase(std::move(key));
+        step.records().table().find(key))
+      step.records().erase(std::move(key));
     else
-      erase_tombstone(step, acknowledge.partition, sequence);
+      erase_tombstone(step.records(), acknowledge.partition, sequence);
   return {};
 }
 
@@ -180,11 +171,11 @@ Reply serve(ShardStep& step, const Finish& finish) {
 }
 
 Reply serve(ShardStep& step, const Freeze& freeze) {
-  step.host.frozen_until =
-      step.records.ask_time().elapsed + std::clamp(freeze.duration, base::Duration(), kFreezeMax);
+  step.freeze(std::clamp(freeze.duration, base::Duration(), kFreezeMax));
   Page page;
   for (std::size_t next = freeze.partition; next < kPartitions && !page.partition; ++next)
-    if (!step.serves(static_cast<Partition>(next))) page.partition = static_cast<Partition>(next);
+    if (!step.records().serves(static_cast<Partition>(next)))
+      page.partition = static_cast<Partition>(next);
   return {Status::Ok, cluster::encode(page)};
 }
 
@@ -198,76 +189,19 @@ Reply serve_text(ShardStep& step, std::string_view text) {
   return std::visit([&](const auto& each) { return serve(step, each); }, *request);
 }
 
-void fire_timer(ShardStep& step, const std::string& index) {
-  const std::string key = indexed_key(Space::Timer, index);
-  const auto timer = step.records.get<StoredTimer>(key);
-  // A salvage may have kept a key of the index without its timer.
-  if (!timer || timer->deadline != deadline_in(index)) return step.records.erase(index);
-  const Event event = timer_in(key);
-  if (event.method == kTimeoutMethod) return fire_timeout(step, key);
-  if (event.method == kAdmitMethod) return admit_signals(step, event.entity);
-  if (event.method == kExpectMethod) return review_expected_event(step, key);
-  if (event.method == kForgetMethod) {
-    if (provisional_deadlines(step, event.entity).retention) return step.postpone_timer(key);
-    // A history ends with the retention, even if the workflow cannot be deleted yet.
-    if (const auto state = step.records.get<StoredState>(prefix_of(Space::Entity, event.entity)))
-      erase_history(step.records, event.entity, *state);
-  }
-  if (forgets_too_early(step, event)) {
-    step.remove_timer(key);
-    return step.set_timer(key, kForgetRetryDelay);
-  }
-  if (!step.dispatch_timer(key)) step.postpone_timer(key);
-}
-
-/// Fires the due timers, earliest first, while the step has room. Returns the time until the next
-/// one is due.
-base::Duration fire_timers(ShardStep& step) {
-  constexpr Space kIndex = Space::TimerIndex;
-  EarliestTimers earliest;
-  const auto first_of = [&](Partition partition) {
-    return step.records.table().first(prefix_of(kIndex, partition));
-  };
-  const auto schedule = [&](Partition partition, base::Duration deadline) {
-    earliest.emplace(deadline - step.records.now(partition), partition);
-  };
-  base::Duration wait = kNoDeadline;
-  const std::string space = prefix_of(kIndex);
-  for (std::string from; const auto entry = step.records.table().first(space, from);) {
-    const Partition partition = partition_in(entry->key);
-    from = after_prefix(prefix_of(kIndex, partition));
-    // The other shard of a move has the same keys, and only the one that serves them may act.
-    if (step.serves(partition))
-      schedule(partition, deadline_in(entry->key));
-    else
-      wait = kMovePollInterval;
-  }
-  std::size_t started = 0;
-  while (!earliest.empty() && earliest.begin()->first <= base::Duration() && !step.is_exhausted()) {
-    if (started == 0) started = start_due_timers(step, earliest);
-    --started;
-    const Partition partition = earliest.extract(earliest.begin()).value().second;
-    // A timer of another partition may have renewed the expected event that was due here.
-    if (const std::string index(first_of(partition)->key);
-        deadline_in(index) <= step.records.now(partition))
-      fire_timer(step, index);
-    if (const auto next = first_of(partition)) schedule(partition, deadline_in(next->key));
-  }
-  return earliest.empty() ? wait : std::min(wait, earliest.begin()->first);
-}
-
-void wake(ShardStep& step) {
-  step.wakes_at = kNoDeadline;
-  if (!step.host.obstructed_at || !has_margin(step))
-    step.host.obstructed_at = step.records.ask_time().elapsed;
+void wake(ShardStep& step, HostState& host) {
+  step.records().agenda().wakes_at = kNoDeadline;
+  if (!host.obstructed_at || !has_margin(step))
+    host.obstructed_at = step.records().ask_time().elapsed;
   // Either chore may exhaust the step, so they take turns at going first.
   std::array chores{fire_timers, retry_parked};
-  if (step.host.wakes % 2 == 1) std::ranges::reverse(chores);
-  const base::Duration wait = std::min({stamp_deadlines(step), chores[0](step), chores[1](step),
-                                        expire_replies(step), evict_histories(step)});
+  if (host.wakes % 2 == 1) std::ranges::reverse(chores);
+  const base::Duration wait =
+      std::min({stamp_deadlines(step.records()), chores[0](step), chores[1](step),
+                expire_replies(step.records()), evict_histories(step.records())});
   if (wait == kNoDeadline) return;
   // The group's time lags a little, so an exact delay would often wake the host too early.
-  step.wake_within(wait > base::Duration() ? wait + std::chrono::milliseconds(1) : wait);
+  step.records().wake_within(wait > base::Duration() ? wait + std::chrono::milliseconds(1) : wait);
 }
 
 }  // namespace
@@ -295,38 +229,41 @@ void Host::step(const agent::Event& event, agent::Effects& effects) {
     effects.send(agent::Route{{call->port.value}}, text_of(given));
   };
   const bool is_timer = std::holds_alternative<agent::Timer>(event);
-  if (is_timer) wake(step);
+  if (is_timer) wake(step, state_);
   if (call && call->port.value >= agent::kFirstCallPort) {
     prefetcher_.before(step, call->contents);
     reply(serve_text(step, call->contents));
-    if (step.records.has_written(prefix_of(Space::Timeline)) ||
-        step.records.has_written(prefix_of(Space::History)))
-      evict_histories(step);
+    if (step.records().has_written(prefix_of(Space::Timeline)) ||
+        step.records().has_written(prefix_of(Space::History)))
+      evict_histories(step.records());
   }
-  awaits_round_ = step.awaits_round();
-  if (awaits_round_) {
-    effects.count_state("step postponed for a round of clock readings");
-    step.discard();
-    runs_.await_round();
-    return step.access.postpone();
-  }
-  if (step.stall<Pending>()) {
-    effects.count_state("step postponed for a late handler");
-    runs_.postpone(step.access.is_read());
-    return step.access.postpone();
-  }
-  if (const auto* unavailable = step.stall<Unavailable>()) {
-    step.discard();
-    if (call) {
-      reply({Status::Unavailable, unavailable->why});
-    } else {
-      step.wakes_at = kNoDeadline;
-      step.wake_within(std::min(stamp_deadlines(step), kTimerRetryDelay));
-    }
+  awaits_round_ = step.state() == StepState::AwaitsRound;
+  switch (step.state()) {
+    case StepState::AwaitsRound:
+      effects.count_state("step postponed for a round of clock readings");
+      step.discard();
+      runs_.await_round();
+      return step.postpone();
+    case StepState::AwaitsHandler:
+      effects.count_state("step postponed for a late handler");
+      runs_.postpone(step.records().access().is_read());
+      return step.postpone();
+    case StepState::LacksWorker:
+      step.discard();
+      if (call) {
+        reply({Status::Unavailable, step.worker_problem()});
+      } else {
+        step.records().agenda().wakes_at = kNoDeadline;
+        step.records().wake_within(std::min(stamp_deadlines(step.records()), kTimerRetryDelay));
+      }
+      break;
+    case StepState::Running:
+    case StepState::EndsEarly:
+      break;
   }
   step.commit();
   state_.wakes += is_timer ? 1 : 0;
-  if (!step.access.is_read()) runs_.end_write();
+  if (!step.records().access().is_read()) runs_.end_write();
 }
 
 void Host::imported(std::string_view page, base::Duration shift, agent::Effects& effects) {
@@ -335,11 +272,11 @@ void Host::imported(std::string_view page, base::Duration shift, agent::Effects&
     if (static_cast<Space>(table::space_of(entry.key)) != Space::Header) return false;
     auto header = cluster::decode_stored<PartitionHeader>(entry.value);
     header.clock_offset -= shift;
-    step.records.put(std::string(entry.key), header);
+    step.records().put(std::string(entry.key), header);
     return true;
   });
   state_.obstructed_at.reset();  // The other shard may have been full.
-  step.wake_within(kMovePollInterval);
+  step.records().wake_within(kMovePollInterval);
   step.commit();
 }
 

@@ -6,10 +6,10 @@
 
 #include <fmt/format.h>
 
+#include "agents/entities/host/decisions.hpp"
 #include "agents/entities/host/task_steps.hpp"
 #include "agents/entities/host/tombstones.hpp"
 #include "agents/entities/json/parts.hpp"
-#include "agents/entities/workflows/expected_events.hpp"
 #include "agents/entities/workflows/history_steps.hpp"
 #include "agents/entities/workflows/workflow_steps.hpp"
 #include "agents/entities/workflows/workflow_text.hpp"
@@ -173,7 +173,11 @@ void fit_into_reply(Item& shown) {
 class Visitor {
  public:
   Visitor(ShardStep& step, const Visit& visit)
-      : step_(step), visit_(visit), schema_(step.host.application->schema()), type_(visit.type) {
+      : step_(step),
+        records_(step.records()),
+        visit_(visit),
+        schema_(step.records().schema()),
+        type_(visit.type) {
     if (const Schema::Type* known = schema_.type_named(type_)) type_ = known->stored_name;
   }
 
@@ -182,16 +186,15 @@ class Visitor {
     const std::size_t end = has_one_partition ? visit_.partition + std::size_t{1} : kPartitions;
     for (std::size_t at = visit_.partition; at < end && !page_.partition; ++at) {
       const auto partition = static_cast<Partition>(at);
-      if (!step_.serves(partition))
+      if (!records_.serves(partition))
         page_.partition = partition;
       else if (visit_.entries && !visit_.key.empty())
-        page_.table =
-            entries_of(tables_of(step_.records.table(), {type_, visit_.key}), *visit_.entries);
+        page_.table = entries_of(tables_of(records_.table(), {type_, visit_.key}), *visit_.entries);
       else
         scan_partition(partition, at == visit_.partition ? visit_.from : std::string());
     }
     if (visit_.subject == Subject::Parked && visit_.action != Action::List && !page_.items.empty())
-      step_.review_parked();
+      records_.review_parked();
     return std::move(page_);
   }
 
@@ -223,7 +226,7 @@ class Visitor {
     if (visit_.subject != Subject::Entities || !visit_.only_finished || !type_.empty())
       return scan(all, from);
     while (!page_.partition) {
-      const auto next = step_.records.table().first(all, from);
+      const auto next = records_.table().first(all, from);
       if (!next) return;
       const std::string type = entity_in(next->key).type;
       const std::string of_type = all + type + '\0';
@@ -233,12 +236,12 @@ class Visitor {
   }
 
   void scan(const std::string& key_prefix, const std::string& from) {
-    const table::Table table = step_.records.table();  // a copy, because the actions change it
+    const table::Table table = records_.table();  // a copy, because the actions change it
     table.scan(key_prefix, from, [&](table::Table::Entry entry) {
       if (is_range() && sequence_in(entry.key) > visit_.sequence) return false;
       // Dropping a `#forget` also removes the other parked timers and results of its workflow.
-      if (visit_.subject == Subject::Parked && !step_.records.table().find(entry.key)) return true;
-      if (++records_ > kRecordsPerPage || is_page_full()) {
+      if (visit_.subject == Subject::Parked && !records_.table().find(entry.key)) return true;
+      if (++visited_ > kRecordsPerPage || is_page_full()) {
         page_.partition = partition_in(entry.key);
         page_.from = entry.key;
         if (visit_.action == Action::Drop && visit_.subject == Subject::Parked)
@@ -252,7 +255,7 @@ class Visitor {
         entry.value = *state;
       }
       read_ += entry.key.size() + entry.value.size();
-      auto item = item_of(table, visit_.subject, entry, step_.host.code);
+      auto item = item_of(table, visit_.subject, entry, records_.host().code);
       if (visit_.subject == Subject::Entities && (visit_.only_finished || !visit_.key.empty()))
         read_end(item.value());
       if (!item || !matches(*item)) return true;
@@ -273,9 +276,9 @@ class Visitor {
 
   bool is_page_full() const {
     return bytes_ >= kPageBytes || read_ >= kReadBytesPerPage ||
-           step_.records.written_bytes() >= kWrittenBytesPerPage ||
+           records_.written_bytes() >= kWrittenBytesPerPage ||
            (visit_.action != Action::List && page_.items.size() >= kChangesPerPageMin &&
-            step_.access.is_overdue());
+            records_.access().is_overdue());
   }
 
   /// The event on which a page ends may now be first in its queue, and must not run before the next
@@ -286,9 +289,9 @@ class Visitor {
     if (parked.code != 0 || visit_.sequence != 0 ||
         is_needed(table, {.entity = event.entity, .method = event.method}))
       return;
-    parked.code = step_.host.code;
+    parked.code = records_.host().code;
     parked.error = "the command that drops it has not finished";
-    step_.records.put(std::string(entry.key), parked);
+    records_.put(std::string(entry.key), parked);
   }
 
   /// Returns whether a workflow might wait for ever, or never be forgotten, without this item. A
@@ -303,8 +306,8 @@ class Visitor {
   /// Returns whether the action has to leave the item as it is.
   bool is_kept(const table::Table& table, const Item& item) const {
     if (visit_.action == Action::Forget)
-      return forgets_too_early(step_, {Event::Cause::Timer, item.entity, kForgetMethod}) ||
-             (visit_.key.empty() && keeps_its_key(step_, item.entity));
+      return forgets_too_early(records_, {Event::Cause::Timer, item.entity, kForgetMethod}) ||
+             (visit_.key.empty() && keeps_its_key(records_, item.entity));
     return (visit_.action == Action::Drop ||
             (visit_.action == Action::Refuse && visit_.subject == Subject::Messages)) &&
            is_needed(table, item);
@@ -323,15 +326,14 @@ class Visitor {
     shown.workflow = take_workflow_record(shown.json);
     if (!shown.workflow) return;
     shown.workflow->use_current_names(schema_, stored.entity.type);
-    const auto timer =
-        step_.records.get<StoredTimer>(timer_key(stored.entity, kForgetMethod, "[]"));
+    const auto timer = records_.get<StoredTimer>(timer_key(stored.entity, kForgetMethod, "[]"));
     if (timer) shown.unix_time = timer->unix_time;
-    step_.records.table().scan(prefix_of(Space::WaitingSignal, stored.entity), {},
-                               [&](table::Table::Entry) { return ++shown.waiting_signals != 0; });
+    records_.table().scan(prefix_of(Space::WaitingSignal, stored.entity), {},
+                          [&](table::Table::Entry) { return ++shown.waiting_signals != 0; });
     // An item with a wait has a stored history if this visit has terminated it.
-    shown.history = step_.records.get<WorkflowHistory>(prefix_of(Space::History, stored.entity));
+    shown.history = records_.get<WorkflowHistory>(prefix_of(Space::History, stored.entity));
     if (!shown.history && stored.wait)
-      shown.history = history_so_far(step_.records, stored.entity, *shown.workflow);
+      shown.history = history_so_far(records_, stored.entity, *shown.workflow);
     if (shown.history) shown.history->run.use_current_names(schema_, stored.entity.type);
     fit_into_reply(shown);
   }
@@ -362,7 +364,7 @@ class Visitor {
     const bool releases =
         visit_.subject == Subject::Entities && visit_.action == Action::Refuse && !is_indexed();
     if ((releases || visit_.only_finished) && !(item.end && is_selected(*item.end))) return false;
-    if (releases && !keeps_its_key(step_, item.entity)) return false;
+    if (releases && !keeps_its_key(records_, item.entity)) return false;
     if (visit_.subject == Subject::Messages && visit_.action == Action::Refuse) {
       const Schema::Method* const method = schema_.stored_method(item.peer.type, item.method);
       if (item.peer.type != item.entity.type || !method || !method->starts_workflow) return false;
@@ -382,11 +384,12 @@ class Visitor {
       return is_indexed() ? terminate_workflow(step_, item.entity, visit_.reason)
                           : release_key(step_, item.entity);
     if (visit_.subject == Subject::Messages)
-      return drop_send(step_, std::get<Message>(cluster::decode_stored<Outgoing>(entry.value)));
+      return drop_send(records_, step_.output(),
+                       std::get<Message>(cluster::decode_stored<Outgoing>(entry.value)));
     if (visit_.subject == Subject::Timers) {
       bytes_ += key.size();
-      step_.remove_timer(key);
-      return step_.observe(
+      records_.remove_timer(key);
+      return step_.output().observe(
           {Observation::Kind::Dropped, {.event = timer_in(key), .from = item.entity}});
     }
     if (visit_.subject == Subject::Tasks) {
@@ -398,14 +401,14 @@ class Visitor {
     }
     auto parked = cluster::decode_stored<Parked>(entry.value);
     if (visit_.action == Action::Drop) {
-      step_.records.erase(std::move(key));
-      step_.observe({Observation::Kind::Dropped, parked.message});
-      renew_expected_events(step_, item.entity);
+      records_.erase(std::move(key));
+      step_.output().observe({Observation::Kind::Dropped, parked.message});
+      step_.renew_expected_calls(item.entity);
       if (item.is_awaited) refuse_dropped_call(step_, parked.message);
       if (item.method == kForgetMethod) forget_workflow(step_, item.entity);
     } else if (std::exchange(parked.code, 0) != 0) {
       bytes_ += entry.value.size();
-      step_.records.put(std::move(key), parked);
+      records_.put(std::move(key), parked);
     }
   }
 
@@ -414,8 +417,7 @@ class Visitor {
     const auto position = item.method == kTimeoutMethod && !visit_.key.empty()
                               ? position_in(item.json)
                               : std::nullopt;
-    auto state = position ? step_.records.get<StoredState>(prefix_of(Space::Entity, item.entity))
-                          : std::nullopt;
+    auto state = position ? records_.state_of(item.entity) : std::nullopt;
     auto record = state ? take_workflow_record(state->json) : std::nullopt;
     if (!position || !record || *position >= record->journal.size() ||
         record->journal[*position].kind != "first")
@@ -452,11 +454,12 @@ class Visitor {
   }
 
   ShardStep& step_;
+  ShardRecords& records_;
   const Visit& visit_;
   const Schema& schema_;
   std::string type_;  // its stored name
   Page page_;
-  int records_ = 0;
+  int visited_ = 0;
   std::size_t bytes_ = 0;  // that the step returns or writes
   std::size_t read_ = 0;
 };
@@ -467,17 +470,17 @@ Reply visit_records(ShardStep& step, const Visit& visit) {
   if (!is_applicable(visit))
     return {Status::Invalid, "this action does not apply to these records"};
   if (visit.action != Action::List && visit.subject == Subject::Messages &&
-      !step.rules.has_tombstones)
+      !step.records().rules().has_tombstones)
     return {Status::Unavailable,
             fmt::format("dropping sends needs level {}, and the shard is at level {}; run `ovid "
                         "upgrade` once every box has this release",
-                        agent::kTombstoneLevel, step.access.level())};
-  const Schema& schema = step.host.application->schema();
+                        agent::kTombstoneLevel, step.records().access().level())};
+  const Schema& schema = step.records().schema();
   // Other shards may have records of a removed type, so a wider visit just finds nothing here.
   if (!visit.key.empty() && !schema.type_named(visit.type) &&
-      !has_records_of(step.records.table(), visit.type))
+      !has_records_of(step.records().table(), visit.type))
     return std::get<Reply>(event_of({{visit.type, visit.key}}, schema));
-  if (visit.action == Action::Retry && visit.subject == Subject::Parked) step.runs.reset_breakers();
+  if (visit.action == Action::Retry && visit.subject == Subject::Parked) step.reset_breakers();
   return {Status::Ok, cluster::encode(Visitor(step, visit).run())};
 }
 

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "agents/entities/host/shard_step.hpp"
+#include "agents/entities/host/shard_records.hpp"
 #include "agents/entities/json/numbers.hpp"
 #include "core/base/check.hpp"
 #include "core/base/text_hash.hpp"
@@ -36,8 +36,10 @@ GenerationId generation_ending_at(base::Duration end) {
 /// replies, so that the transaction needs no copy.
 class ReplyExpiry {
  public:
-  explicit ReplyExpiry(ShardStep& step)
-      : step_(step), table_(step.access.table()), bytes_before_(step.records.written_bytes()) {}
+  explicit ReplyExpiry(ShardRecords& records)
+      : records_(records),
+        table_(records.access().table()),
+        bytes_before_(records.written_bytes()) {}
 
   base::Duration run() {
     visit_due(Space::ReplyIndex, &ReplyExpiry::forget_indexed);
@@ -50,23 +52,23 @@ class ReplyExpiry {
 
   bool has_budget() const {
     return writes_ < kExpiryWritesMax && reads_ < kExpiryReadsMax &&
-           step_.records.written_bytes() - bytes_before_ < kExpiryBytesMax;
+           records_.written_bytes() - bytes_before_ < kExpiryBytesMax;
   }
   void erase(std::string_view key) {
     ++writes_;
-    step_.records.erase(std::string(key));
+    records_.erase(std::string(key));
   }
 
   void visit_due(Space index, void (ReplyExpiry::*visit)(Entry)) {
     const std::string space = prefix_of(index);
     for (std::string from; const auto first = table_.first(space, from);) {
       // Neither a new generation nor the end of a move sets the timer, so the host polls for them.
-      wait_ = std::min(wait_, generation_span(step_.host.limits));
+      wait_ = std::min(wait_, generation_span(records_.host().limits));
       const Partition partition = partition_in(first->key);
       const std::string prefix = prefix_of(index, partition);
       from = after_prefix(prefix);
-      if (!step_.serves(partition)) continue;
-      const base::Duration now = step_.records.now(partition);
+      if (!records_.serves(partition)) continue;
+      const base::Duration now = records_.now(partition);
       for (auto entry = first; entry;
            entry = table_.first(prefix, std::string(entry->key) + '\0')) {
         if (const base::Duration left = deadline_in(entry->key) - now; left > base::Duration()) {
@@ -83,7 +85,7 @@ class ReplyExpiry {
 
   void forget_indexed(Entry index) {
     erase(index.key);
-    step_.records.erase(indexed_key(Space::Reply, index.key));
+    records_.erase(indexed_key(Space::Reply, index.key));
   }
 
   void advance_generation(Entry entry) {
@@ -93,13 +95,13 @@ class ReplyExpiry {
     if (!generation.is_closed) {
       // The calls of the generation may have seen a stale time, but they all precede this step.
       const base::Duration lifetime =
-          std::max(generation.lifetime, step_.host.limits.reply_lifetime);
-      const base::Duration deadline = step_.records.now(partition) + lifetime;
-      step_.records.put(generation_key(partition, id, deadline),
-                        ReplyGeneration{.lifetime = lifetime, .is_closed = true});
+          std::max(generation.lifetime, records_.host().limits.reply_lifetime);
+      const base::Duration deadline = records_.now(partition) + lifetime;
+      records_.put(generation_key(partition, id, deadline),
+                   ReplyGeneration{.lifetime = lifetime, .is_closed = true});
     } else if (auto rest = sweep(partition, id, generation.sweep_from)) {
       generation.sweep_from = *std::move(rest);
-      return step_.records.put(std::string(entry.key), generation);
+      return records_.put(std::string(entry.key), generation);
     }
     erase(entry.key);
   }
@@ -116,11 +118,11 @@ class ReplyExpiry {
       if (CompactReply::generation_of(reply.value) == id) erase(reply.key);
       return true;
     });
-    step_.effects.count_state("generation of replies swept");
+    records_.count_state("generation of replies swept");
     return rest;
   }
 
-  ShardStep& step_;
+  ShardRecords& records_;
   const table::Table& table_;
   const std::size_t bytes_before_;
   int writes_ = 0;
@@ -130,8 +132,8 @@ class ReplyExpiry {
 
 }  // namespace
 
-KeyedCall::KeyedCall(ShardStep& step, const Event& event, std::string_view idempotency_key)
-    : step_(step), event_(event) {
+KeyedCall::KeyedCall(ShardRecords& records, const Event& event, std::string_view idempotency_key)
+    : records_(records), event_(event) {
   if (idempotency_key.empty()) return;
   key_ = prefix_of(Space::Reply, event.entity).append(idempotency_key);
   compact_key_ = compact_reply_key(key_);
@@ -142,7 +144,7 @@ std::uint64_t KeyedCall::request_with(std::string_view arguments) const {
 }
 
 std::optional<RecordedReply> KeyedCall::find() const {
-  const table::Table& table = step_.records.table();
+  const table::Table& table = records_.table();
   if (const auto value = table.find(compact_key_)) return CompactReply::decode(*value).reply;
   if (usage_of(table, Space::Reply).entries == 0) return std::nullopt;
   return read_record<RecordedReply>(table, key_);
@@ -152,11 +154,11 @@ std::optional<Reply> KeyedCall::earlier_reply() const {
   if (key_.empty()) return std::nullopt;
   auto recorded = find();
   if (!recorded) return std::nullopt;
-  step_.effects.count_state("recorded reply repeated");
+  records_.count_state("recorded reply repeated");
   // Respelling is slow, so it comes last. Only a reply in Space::Reply may be for rounded numbers.
   if (recorded->request == request_with(event_.arguments) ||
       recorded->request == request_with(with_canonical_numbers(event_.arguments)) ||
-      (!step_.records.table().find(compact_key_) &&
+      (!records_.table().find(compact_key_) &&
        recorded->request == request_with(with_rounded_numbers(event_.arguments))))
     return Reply{recorded->status, std::move(recorded->text)};
   return Reply{Status::Conflict, "the idempotency key was used with another method or arguments"};
@@ -164,44 +166,44 @@ std::optional<Reply> KeyedCall::earlier_reply() const {
 
 void KeyedCall::record(const Reply& reply) {
   if (key_.empty() || !(reply.status == Status::Ok || reply.status == Status::Refused)) return;
-  const std::uint64_t request = step_.rules.keeps_exact_numbers
+  const std::uint64_t request = records_.rules().keeps_exact_numbers
                                     ? request_with(with_canonical_numbers(event_.arguments))
                                     : request_with(event_.arguments);
   RecordedReply recorded{request, reply.status, reply.text};
-  if (!step_.rules.has_compact_replies) return record_indexed(recorded);
-  step_.records.add(compact_key_, CompactReply{join_generation(), std::move(recorded)}.encode());
+  if (!records_.rules().has_compact_replies) return record_indexed(recorded);
+  records_.add(compact_key_, CompactReply{join_generation(), std::move(recorded)}.encode());
 }
 
 void KeyedCall::record_indexed(const RecordedReply& recorded) {
   // With whole seconds, the records of a busy shard expire together.
-  const base::Duration now = step_.records.now(partition_in(key_));
+  const base::Duration now = records_.now(partition_in(key_));
   const base::Duration deadline =
-      std::chrono::ceil<std::chrono::seconds>(now + step_.host.limits.reply_lifetime);
-  step_.records.put(key_, recorded);
-  step_.records.add(index_key(Space::ReplyIndex, key_, deadline));
-  step_.wake_within(deadline - now);
+      std::chrono::ceil<std::chrono::seconds>(now + records_.host().limits.reply_lifetime);
+  records_.put(key_, recorded);
+  records_.add(index_key(Space::ReplyIndex, key_, deadline));
+  records_.wake_within(deadline - now);
 }
 
 GenerationId KeyedCall::join_generation() {
-  const Limits& limits = step_.host.limits;
+  const Limits& limits = records_.host().limits;
   const Partition partition = partition_in(key_);
-  const base::Duration now = step_.records.stale_now(partition);
+  const base::Duration now = records_.stale_now(partition);
   const base::Duration span = generation_span(limits);
   const base::Duration end = now - (now % span + span) % span + span;
   base::check(end > now, "a reply joins no generation that the timer may have closed");
   const GenerationId id = generation_ending_at(end);
   std::string key = generation_key(partition, id, end);
-  const auto open = step_.records.get<ReplyGeneration>(key);
+  const auto open = records_.get<ReplyGeneration>(key);
   if (open && open->lifetime >= limits.reply_lifetime) return id;
-  step_.records.put(std::move(key), ReplyGeneration{.lifetime = limits.reply_lifetime});
+  records_.put(std::move(key), ReplyGeneration{.lifetime = limits.reply_lifetime});
   // The timer keeps running while there is a generation. wake_within() would ask for the time.
-  if (usage_of(step_.access.table(), Space::ReplyGeneration).entries == 0)
-    step_.effects.timer(kWakeTimer, {}, {});
+  if (usage_of(records_.access().table(), Space::ReplyGeneration).entries == 0)
+    records_.wake_at_once();
   return id;
 }
 
-base::Duration expire_replies(ShardStep& step) {
-  return ReplyExpiry(step).run();
+base::Duration expire_replies(ShardRecords& records) {
+  return ReplyExpiry(records).run();
 }
 
 void preserve_replies(cluster::Image& image, base::Duration unix_time) {

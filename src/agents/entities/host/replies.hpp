@@ -17,13 +17,13 @@
 
 namespace ovid::entities {
 
-class ShardStep;
+class ShardRecords;
 
 /// A call of a public method, with its idempotency key. It borrows the step and the event.
 class KeyedCall {
  public:
   /// A call whose key is empty finds and records nothing.
-  KeyedCall(ShardStep& step, const Event& event, std::string_view idempotency_key);
+  KeyedCall(ShardRecords& records, const Event& event, std::string_view idempotency_key);
 
   /// Returns the reply that the call gets without running, if its key has been used.
   std::optional<Reply> earlier_reply() const;
@@ -38,7 +38,7 @@ class KeyedCall {
   /// Returns the partition's open generation, which it creates if necessary.
   GenerationId join_generation();
 
-  ShardStep& step_;
+  ShardRecords& records_;
   const Event& event_;
   std::string key_;          // in Space::Reply
   std::string compact_key_;  // in Space::CompactReply
@@ -46,7 +46,7 @@ class KeyedCall {
 
 /// Does a bounded part of the expiry that is due, at most once in a step of the host's timer.
 /// Returns the time until it has to be called again, or Duration::max() if there are no replies.
-base::Duration expire_replies(ShardStep& step);
+base::Duration expire_replies(ShardRecords& records);
 
 /// Gives the replies of an image the lifetimes that they had left when it was taken, although the
 /// time of a restored group advances by the image's age. `unix_time` is the present one.

@@ -4,9 +4,7 @@
 // is parked or runs again, and when. Relays only report attempts, and follow TaskProgress.
 
 #include <cstdint>
-#include <optional>
 #include <string>
-#include <vector>
 
 #include "agents/entities/host/shard_step.hpp"
 #include "agents/entities/requests.hpp"
@@ -14,13 +12,6 @@
 namespace ovid::entities {
 
 Reply finish_attempt(ShardStep& step, const Finish& finish);
-/// Returns the event that a report of a result or a refusal would cause now, if any.
-std::optional<Event> event_at_finish(const Transaction& records, const Finish& finish);
-/// Removes the entity's open tasks that match, and the parked results of those that have ended.
-void cancel_tasks(ShardStep& step, const EntityId& entity,
-                  const std::vector<TaskCancellation>& cancellations);
-/// Returns the value of Parked::task.
-std::string digest_of_task(const std::string& name, const std::string& arguments);
 
 // These three are an operator's actions on the open task with this sequence number.
 /// The entity is told nothing, but for a workflow the task gives up.

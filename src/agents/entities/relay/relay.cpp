@@ -11,8 +11,8 @@
 #include "agents/entities/relay/lanes.hpp"
 #include "agents/entities/relay/task_queue.hpp"
 #include "agents/entities/transaction.hpp"
-#include "agents/entities/workflows/event_order.hpp"
 #include "agents/entities/workflows/history_steps.hpp"
+#include "agents/entities/workflows/workflow_text.hpp"
 #include "core/base/check.hpp"
 #include "core/base/text_hash.hpp"
 

@@ -14,62 +14,28 @@
 namespace ovid::entities {
 namespace {
 
-/// A loop of waits without a duration must not keep all events out.
-constexpr int kTimeoutsPerArrivalMax = 8;
-
-bool awaits_expected_event(const ShardStep& step, const EntityId& workflow) {
-  const std::vector<ExpectedEvent> expected = expected_events(step, workflow);
-  if (expected.empty()) return false;
-  const OpenWait wait = step.wait_of(workflow);
-  return std::ranges::any_of(
-      expected, [&](const ExpectedEvent& each) { return wait.may_end_with(each.member); });
-}
-
-/// Returns the key of the workflow's timeout, if it has expired at least `age` ago. A stale time
-/// cannot show that it has not, so the step then awaits a round.
-std::optional<std::string> expired_timeout(ShardStep& step, const EntityId& workflow,
-                                           base::Duration age = {}) {
-  const auto timer = step.records.first(prefix_of(Space::Timer, workflow) + kTimeoutMethod);
-  if (!timer) return std::nullopt;
-  std::string key(timer->key);
-  const base::Duration deadline = cluster::decode_stored<StoredTimer>(timer->value).deadline;
-  if (deadline + age > step.records.now(partition_of(workflow.key))) return std::nullopt;
-  if (awaits_expected_event(step, workflow)) return std::nullopt;
-  return key;
-}
-
-bool fire_expired_timeouts(ShardStep& step, const EntityId& entity) {
-  for (int left = kTimeoutsPerArrivalMax; left > 0; --left) {
-    const auto key = expired_timeout(step, entity);
-    if (!key) return !step.awaits_round();
-    fire_timeout(step, *key);
-    if (step.is_interrupted()) return false;
-  }
-  return !expired_timeout(step, entity, base::Duration(1));
-}
-
 /// The parked and the expected events of a workflow, as one of its events sees them. It borrows its
 /// arguments.
-class KeptEvents {
+class PendingEvents {
  public:
   using Matcher = std::function<bool(const std::string& member)>;
 
-  static bool exist(const ShardStep& step, const EntityId& workflow) {
-    return step.records.first(prefix_of(Space::Parked, workflow)) ||
-           step.records.first(expected_prefix(workflow));
+  static bool exist(const ShardRecords& records, const EntityId& workflow) {
+    return records.first(prefix_of(Space::Parked, workflow)) ||
+           records.first(expected_prefix(workflow));
   }
 
-  KeptEvents(const ShardStep& step, const Message& message, std::uint64_t own_arrival)
-      : state(step.records.get<StoredState>(prefix_of(Space::Entity, message.event.entity))),
+  PendingEvents(const ShardRecords& records, const Message& message, std::uint64_t own_arrival)
+      : state(records.state_of(message.event.entity)),
         wait(state ? std::string_view(state->json) : ""),
-        arrival(reserved_arrival(step, message).value_or(own_arrival)),
-        step_(step),
+        arrival(reserved_arrival(records, message).value_or(own_arrival)),
+        records_(records),
         message_(message) {}
 
   /// New code need not end a refusal, so no send in the queue of a refused one counts.
   bool any_parked(std::uint64_t before, const Matcher& matches) const {
     const std::string prefix = prefix_of(Space::Parked, message_.event.entity);
-    for (std::string from; const auto entry = step_.records.table().first(prefix, from);) {
+    for (std::string from; const auto entry = records_.table().first(prefix, from);) {
       from = after_prefix(std::string(without_sequence(entry->key)));
       if (sequence_in(entry->key) >= before) continue;
       if (sequence_in(entry->key) != arrival) {
@@ -92,7 +58,7 @@ class KeptEvents {
                                each.lane == partition_of(message_.from.key);
       return each.arrival != 0 && each.arrival < before && !shares_lane && matches(each.member);
     };
-    return std::ranges::any_of(expected_events(step_, message_.event.entity), counts);
+    return std::ranges::any_of(expected_events(records_, message_.event.entity), counts);
   }
 
   bool any_ends_the_wait(std::uint64_t before) const {
@@ -101,138 +67,130 @@ class KeptEvents {
   }
 
   bool hold_back_timeout(std::uint64_t timeout) const {
-    return has_earlier_signal(step_, message_.event.entity, wait.members(), timeout) ||
+    return has_earlier_signal(records_, message_.event.entity, wait.members(), timeout) ||
            any_ends_the_wait(timeout);
   }
 
   const std::optional<StoredState> state;
   const OpenWait wait;
-  const std::uint64_t arrival;  ///< of the event itself
+  const std::uint64_t arrival;  ///< The event's own number.
 
  private:
-  const ShardStep& step_;
+  const ShardRecords& records_;
   const Message& message_;
 };
 
-bool follows_parked_timeout(const ShardStep& step, const Event& event, const KeptEvents& kept) {
+bool follows_parked_timeout(const ShardRecords& records, const Event& event,
+                            const PendingEvents& pending) {
   const auto parked =
-      step.records.first(parked_prefix(event.entity, Event::Cause::Timer) + kTimeoutMethod);
-  if (!parked || sequence_in(parked->key) > kept.arrival) return false;
-  return kept.wait.may_end_with(event) || is_cancellation(event.method) ||
-         !kept.hold_back_timeout(sequence_in(parked->key));
+      records.first(parked_prefix(event.entity, Event::Cause::Timer) + kTimeoutMethod);
+  if (!parked || sequence_in(parked->key) > pending.arrival) return false;
+  return pending.wait.may_end_with(event) || is_cancellation(event.method) ||
+         !pending.hold_back_timeout(sequence_in(parked->key));
 }
 
-bool follows_rival(const ShardStep& step, const Event& event, const KeptEvents& kept) {
-  const std::vector<std::string>& members = kept.wait.members();
+bool follows_rival(const ShardRecords& records, const Event& event, const PendingEvents& pending) {
+  const std::vector<std::string>& members = pending.wait.members();
   if (const auto own = std::ranges::find(members, member_of(event)); own != members.end()) {
     // A client keeps no place, so a flood of signals would shut its cancellation out.
     const bool follows_signals = is_cancellation(event.method) && !event.has_caller();
-    return kept.any_ends_the_wait(kept.arrival) ||
+    return pending.any_ends_the_wait(pending.arrival) ||
            (follows_signals &&
-            has_earlier_signal(step, event.entity, {members.begin(), own}, kept.arrival));
+            has_earlier_signal(records, event.entity, {members.begin(), own}, pending.arrival));
   }
   // Any later wait that one signal can end, another of the same method can end too.
-  return is_signal(step.host.application->schema(), event) && !kept.wait.has_ended() &&
-         kept.any_parked(kept.arrival, std::bind_front(std::equal_to(), member_of(event)));
+  return is_signal(records.schema(), event) && !pending.wait.has_ended() &&
+         pending.any_parked(pending.arrival, std::bind_front(std::equal_to(), member_of(event)));
 }
 
 }  // namespace
 
-bool may_end_a_wait(const Schema& schema, const Event& event) {
-  const Schema::Type* const type = schema.stored_type(event.entity.type);
-  return type && type->is_workflow && event.cause != Event::Cause::Timer &&
-         (event.method == kReplyMethod || is_cancellation(event.method) ||
-          is_signal(schema, event));
+bool awaits_expected_event(const ShardRecords& records, const EntityId& workflow) {
+  const std::vector<ExpectedEvent> expected = expected_events(records, workflow);
+  if (expected.empty()) return false;
+  const OpenWait wait = records.wait_of(workflow);
+  return std::ranges::any_of(
+      expected, [&](const ExpectedEvent& each) { return wait.may_end_with(each.member); });
 }
 
-void fire_timeout(ShardStep& step, const std::string& key) {
-  const Event event = timer_in(key);
-  // A signal that waits for room has come before the deadline, or the timer would be gone.
-  if (has_left_queue(admit_awaited_signal(step, event.entity)) || step.is_interrupted()) return;
-  if (awaits_expected_event(step, event.entity)) {
-    step.effects.count_state("timeout waits for an expected event");
-    return step.postpone_timer(key);
-  }
-  if (step.dispatch_timer(key)) return;
-  // Setting the timer again, as for an entity, would move its place in the order.
-  step.defer_timer(key, ShardStep::no_room());
+std::optional<std::string> find_timeout(const ShardRecords& records, const EntityId& workflow) {
+  const auto timer = records.first(prefix_of(Space::Timer, workflow) + kTimeoutMethod);
+  return timer ? std::optional<std::string>(timer->key) : std::nullopt;
 }
 
-bool run_earlier_events(ShardStep& step, const Event& event) {
-  step.end_grace_period(event);
-  if (!fire_expired_timeouts(step, event.entity)) return false;
-  while (passes_awaited_signal(step, event)) {
-    if (step.is_exhausted()) return false;
-    const Retried retried = admit_awaited_signal(step, event.entity);
-    if (retried == Retried::NoRoom || step.is_interrupted()) return false;
-    if (retried != Retried::Moved) return fire_expired_timeouts(step, event.entity);
-  }
-  return true;
+bool has_expired(const ShardRecords& records, const std::string& timeout, base::Duration now) {
+  return records.get<StoredTimer>(timeout).value().deadline <= now &&
+         !awaits_expected_event(records, entity_in(timeout));
 }
 
-void defer_expired_timeout(ShardStep& step, const EntityId& entity) {
-  if (const auto key = expired_timeout(step, entity))
-    step.defer_timer(*key, obstructed(Outcome::Obstacle::Timeout, "it has expired, and runs next"));
+std::optional<std::string> awaited_signal(const ShardRecords& records, const EntityId& workflow) {
+  const std::vector<SignalHead> heads = signal_heads(records, workflow);
+  if (heads.empty()) return std::nullopt;
+  const OpenWait wait = records.wait_of(workflow);
+  for (const std::string& member : wait.members())
+    if (const auto head = std::ranges::find(heads, member, &SignalHead::member);
+        head != heads.end())
+      return head->key;
+  return std::nullopt;
 }
 
-bool has_expired_timeout(ShardStep& step, const EntityId& entity) {
-  return expired_timeout(step, entity).has_value();
+std::optional<std::string> signal_before(const ShardRecords& records, const Event& event) {
+  if (!has_waiting_signal(records, event.entity) ||
+      !records.wait_of(event.entity).may_end_with(event) ||
+      follows_waiting_signal(records, event, kJustArrived))
+    return std::nullopt;
+  return awaited_signal(records, event.entity);
 }
 
-std::uint64_t take_arrival(ShardStep& step, const Message& message) {
-  // An event keeps the place that it has reserved, unless it would pass its sender's earlier sends.
-  if (const auto reserved = reserved_arrival(step, message)) {
-    const std::string queue = queue_of(message);
-    if (!step.records.table().first(queue, with_sequence(queue, *reserved)) &&
-        !has_later_signal_of_sender(step, message, *reserved))
-      return *reserved;
-  }
-  return step.records.take_sequences(partition_of(message.event.entity.key), 1);
+bool follows_waiting_signal(const ShardRecords& records, const Event& event,
+                            std::uint64_t arrival) {
+  if (!has_waiting_signal(records, event.entity) || !is_signal(records.schema(), event))
+    return false;
+  const OpenWait wait = records.wait_of(event.entity);
+  // A caller would be refused, although a finished workflow has a reply for it.
+  if (wait.has_ended() && (event.has_caller() || event.reply_to)) return false;
+  const auto own = std::ranges::find(wait.members(), member_of(event));
+  if (own == wait.members().end())
+    return signal_heads(records, event.entity).front().arrival < arrival;
+  return has_earlier_signal(records, event.entity, {wait.members().begin(), own + 1}, arrival);
 }
 
-std::optional<Outcome> order_obstacle(const ShardStep& step, const Message& message,
-                                      std::uint64_t arrival) {
-  using Obstacle = Outcome::Obstacle;
+std::optional<std::uint64_t> usable_arrival(const ShardRecords& records, const Message& message) {
+  const auto reserved = reserved_arrival(records, message);
+  if (!reserved) return std::nullopt;
+  const std::string queue = queue_of(message);
+  const bool passes_earlier_send = records.table().first(queue, with_sequence(queue, *reserved)) ||
+                                   has_later_signal_of_sender(records, message, *reserved);
+  return passes_earlier_send ? std::nullopt : reserved;
+}
+
+Turn decide_turn(const ShardRecords& records, const Message& message, std::uint64_t arrival) {
   const Event& event = message.event;
   const bool is_timeout = event.method == kTimeoutMethod;
-  if (!is_timeout && !may_end_a_wait(step.host.application->schema(), event)) return std::nullopt;
+  if (!is_timeout && !may_end_a_wait(records.schema(), event)) return Turn::Now;
   const bool may_follow_signal = is_timeout || is_cancellation(event.method);
-  if (!KeptEvents::exist(step, event.entity) &&
-      !(may_follow_signal && has_waiting_signal(step, event.entity)))
-    return std::nullopt;
-  const KeptEvents kept(step, message, arrival);
-  if (is_timeout) {
-    if (!kept.hold_back_timeout(arrival)) return std::nullopt;
-    step.effects.count_state("timeout held back by an earlier event");
-    return obstructed(
-        Obstacle::Timeout,
-        "an event that has come before its deadline is parked, and has to take effect first");
-  }
-  if (follows_parked_timeout(step, event, kept)) {
-    step.effects.count_state("event held back by an earlier timeout");
-    return obstructed(Obstacle::Timeout,
-                      "the workflow's timeout is parked, and has to take effect first");
-  }
-  if (!follows_rival(step, event, kept)) return std::nullopt;
-  step.effects.count_state("event held back by an earlier event");
-  return obstructed(Obstacle::EarlierEvent,
-                    "an earlier event could end the same wait, and has to take effect first; `ovid "
-                    "entities FILE AGENT show TYPE/KEY` lists it");
+  if (!PendingEvents::exist(records, event.entity) &&
+      !(may_follow_signal && has_waiting_signal(records, event.entity)))
+    return Turn::Now;
+  const PendingEvents pending(records, message, arrival);
+  if (is_timeout) return pending.hold_back_timeout(arrival) ? Turn::TimeoutAfterEvent : Turn::Now;
+  if (follows_parked_timeout(records, event, pending)) return Turn::AfterTimeout;
+  return follows_rival(records, event, pending) ? Turn::AfterEvent : Turn::Now;
 }
 
-std::vector<std::string> pending_members(const ShardStep& step, const Message& message,
+std::vector<std::string> pending_members(const ShardRecords& records, const Message& message,
                                          std::uint64_t arrival) {
-  std::set<std::string> members = waiting_members(step, message.event.entity, arrival);
-  if (KeptEvents::exist(step, message.event.entity)) {
-    const KeptEvents kept(step, message, arrival);
+  std::set<std::string> members = waiting_members(records, message.event.entity, arrival);
+  if (PendingEvents::exist(records, message.event.entity)) {
+    const PendingEvents pending(records, message, arrival);
     // A `first` that waits for a pending event must go on waiting when a yet earlier one runs.
-    const std::uint64_t before = kept.wait.has_ready_member() ? kJustArrived : kept.arrival;
+    const std::uint64_t before = pending.wait.has_ready_member() ? kJustArrived : pending.arrival;
     const auto add = [&](const std::string& member) {
       members.insert(member);
       return false;
     };
-    kept.any_parked(before, add);
-    kept.any_expected(before, add);
+    pending.any_parked(before, add);
+    pending.any_expected(before, add);
   }
   return {members.begin(), members.end()};
 }

@@ -4,40 +4,51 @@
 // same wait. A timeout is such an event, and comes at its deadline.
 //
 // An expired timeout fires before the shard accepts any further event for its workflow. Whatever
-// cannot take effect at once is kept under a number from its partition's sequence, which is its
+// cannot take effect at once is stored under a number from its partition's sequence, which is its
 // *arrival*. An event waits only for lower arrivals, so no cycle can form, and no later step needs
 // a clock. A timeout does not expire while an event that could end its wait is expected
 // (expected_events.hpp).
+//
+// These functions only decide, like those of host/decisions.hpp.
 
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "agents/entities/host/shard_step.hpp"
+#include "agents/entities/host/shard_records.hpp"
 
 namespace ovid::entities {
 
-/// Returns whether the event is a signal, a cancellation or a reply for a workflow.
-bool may_end_a_wait(const Schema& schema, const Event& event);
+/// When the handler of an event may run.
+enum class Turn : std::uint8_t {
+  Now,
+  AfterTimeout,       ///< The workflow's timeout is parked, and has come first.
+  AfterEvent,         ///< An earlier pending event could end the same wait.
+  TimeoutAfterEvent,  ///< The same, for a timeout.
+};
+Turn decide_turn(const ShardRecords& records, const Message& message, std::uint64_t arrival);
+/// Returns whether the event is a signal that has to let a waiting one go first.
+bool follows_waiting_signal(const ShardRecords& records, const Event& event, std::uint64_t arrival);
 
-/// Does the work of the `#timeout` timer with this key, which is due. If the timer remains due, the
-/// step has either been interrupted, or has admitted a waiting signal instead.
-void fire_timeout(ShardStep& step, const std::string& key);
-/// Runs the expired timeouts and the waiting signal that precede a new event. Returns false if the
-/// step cannot do that, and so must not accept the event.
-bool run_earlier_events(ShardStep& step, const Event& event);
-/// Parks the entity's expired timeout, for a step that may run no handler.
-void defer_expired_timeout(ShardStep& step, const EntityId& entity);
-bool has_expired_timeout(ShardStep& step, const EntityId& entity);
+/// Returns the key of the workflow's `#timeout` timer, if it is set.
+std::optional<std::string> find_timeout(const ShardRecords& records, const EntityId& workflow);
+/// Returns whether that timer has to fire before the shard accepts a further event. `now` is a
+/// time of its partition.
+bool has_expired(const ShardRecords& records, const std::string& timeout, base::Duration now);
+/// Returns whether an expected event could end the wait.
+bool awaits_expected_event(const ShardRecords& records, const EntityId& workflow);
 
-/// Returns the arrival under which the shard keeps an event that it has just accepted.
-std::uint64_t take_arrival(ShardStep& step, const Message& message);
-/// Returns the outcome of an event that has to wait for an earlier one; nullopt if it can run.
-std::optional<Outcome> order_obstacle(const ShardStep& step, const Message& message,
-                                      std::uint64_t arrival);
+/// Returns the key of the oldest waiting signal of the wait's leftmost member that has one.
+std::optional<std::string> awaited_signal(const ShardRecords& records, const EntityId& workflow);
+/// Returns that key if the offered event would otherwise end the wait in the signal's place.
+std::optional<std::string> signal_before(const ShardRecords& records, const Event& event);
+
+/// Returns the arrival that an expected event has reserved, unless the event would then pass an
+/// earlier send of its sender.
+std::optional<std::uint64_t> usable_arrival(const ShardRecords& records, const Message& message);
 /// Returns StoredState::pending for the handler of this event.
-std::vector<std::string> pending_members(const ShardStep& step, const Message& message,
+std::vector<std::string> pending_members(const ShardRecords& records, const Message& message,
                                          std::uint64_t arrival);
 
 }  // namespace ovid::entities

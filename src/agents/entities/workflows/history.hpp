@@ -16,7 +16,7 @@
 
 namespace ovid::entities {
 
-/// These are indexed by WorkflowOutcome.
+/// The names, indexed by WorkflowOutcome.
 inline constexpr std::array<std::string_view, 5> kWorkflowOutcomeNames{
     "completed", "refused", "cancelled", "timed_out", "terminated"};
 
@@ -34,8 +34,8 @@ struct StepHistory {
 
 struct WorkflowHistory {
   base::Duration started{};
-  base::Duration restarted{};  ///< This is the time of the latest restart.
-  /// This is the record just before the end, without signals. An open workflow has its record in
+  base::Duration restarted{};  ///< The time of the latest restart.
+  /// The record just before the end, without signals. An open workflow has its record in
   /// its state instead.
   WorkflowRecord run{};
   std::vector<StepHistory> steps{};  ///< one for each entry of the journal

@@ -20,8 +20,8 @@ using MarkKind = TimelineMark::Kind;
 
 constexpr std::size_t kLoggedReasonBytesMax = 2048;
 
-bool keeps_histories(const ShardStep& step) {
-  return step.rules.has_histories && step.host.limits.histories > 0;
+bool keeps_histories(const ShardRecords& records) {
+  return records.rules().has_histories && records.host().limits.histories > 0;
 }
 
 std::vector<JsonPart> journal_in(std::string_view state) {
@@ -39,10 +39,10 @@ void mark_advance(Timeline& timeline, std::size_t entries, base::Duration unix_t
 }
 
 /// A workflow has no timeline before its start, after an eviction, or from below level 7.
-Timeline timeline_or_new(const ShardStep& step, const EntityId& workflow) {
-  if (auto stored = find_timeline(step.records, workflow)) return *std::move(stored);
-  Timeline timeline{.created = step.access.peek_time().unix_time};
-  const auto state = step.records.get<StoredState>(prefix_of(Space::Entity, workflow));
+Timeline timeline_or_new(const ShardRecords& records, const EntityId& workflow) {
+  if (auto stored = find_timeline(records, workflow)) return *std::move(stored);
+  Timeline timeline{.created = records.access().peek_time().unix_time};
+  const auto state = records.state_of(workflow);
   if (state && state->wait)
     mark_advance(timeline, journal_in(state->json).size(), {});
   else
@@ -50,9 +50,9 @@ Timeline timeline_or_new(const ShardStep& step, const EntityId& workflow) {
   return timeline;
 }
 
-void restart_timeline(ShardStep& step, const EntityId& workflow, Timeline& timeline) {
-  erase_timeline(step.records, workflow);
-  const base::Duration now = step.access.peek_time().unix_time;
+void restart_timeline(ShardRecords& records, const EntityId& workflow, Timeline& timeline) {
+  erase_timeline(records, workflow);
+  const base::Duration now = records.access().peek_time().unix_time;
   timeline = {.created = now, .started = timeline.started, .restarted = now};
 }
 
@@ -136,20 +136,20 @@ WorkflowHistory history_from(const Transaction& records, const EntityId& workflo
           .steps = steps_of(record.journal, marks)};
 }
 
-WorkflowHistory final_history(ShardStep& step, const Event& event,
+WorkflowHistory final_history(ShardRecords& records, const Event& event,
                               const std::optional<StoredState>& before, const Outcome& outcome) {
-  if (!keeps_histories(step)) return {};
+  if (!keeps_histories(records)) return {};
   WorkflowRecord record = workflow_record_of(outcome.final_record);
   const bool is_inferred = record.arguments.empty();
   if (is_inferred) record = infer_final_record(before ? before->json : "", event, outcome);
-  if (record.version == 0) record.version = step.host.version;
-  const base::Duration now = step.access.peek_time().unix_time;
-  Timeline timeline = timeline_or_new(step, event.entity);
+  if (record.version == 0) record.version = records.host().version;
+  const base::Duration now = records.access().peek_time().unix_time;
+  Timeline timeline = timeline_or_new(records, event.entity);
   mark_reply(timeline, event, now);
-  if (outcome.sends_before_restart) restart_timeline(step, event.entity, timeline);
+  if (outcome.sends_before_restart) restart_timeline(records, event.entity, timeline);
   // The end counts as an entry, so that no wait is the last one.
   mark_advance(timeline, record.journal.size() + 1, now);
-  WorkflowHistory history = history_from(step.records, event.entity, record, timeline);
+  WorkflowHistory history = history_from(records, event.entity, record, timeline);
   history.run = std::move(record);
   history.is_inferred = is_inferred;
   return history;
@@ -157,12 +157,12 @@ WorkflowHistory final_history(ShardStep& step, const Event& event,
 
 }  // namespace
 
-void record_progress(ShardStep& step, const Event& event, const std::optional<StoredState>& before,
-                     const Outcome& outcome) {
+void record_progress(ShardRecords& records, const Event& event,
+                     const std::optional<StoredState>& before, const Outcome& outcome) {
   if (!outcome.awaited && !is_reply_to_call(event)) return;
-  if (!keeps_histories(step)) return erase_timeline(step.records, event.entity);
-  const base::Duration now = step.access.peek_time().unix_time;
-  Timeline timeline = timeline_or_new(step, event.entity);
+  if (!keeps_histories(records)) return erase_timeline(records, event.entity);
+  const base::Duration now = records.access().peek_time().unix_time;
+  Timeline timeline = timeline_or_new(records, event.entity);
   mark_reply(timeline, event, now);
   if (outcome.awaited) {
     const std::vector<JsonPart> journal = journal_in(outcome.state);
@@ -172,40 +172,40 @@ void record_progress(ShardStep& step, const Event& event, const std::optional<St
         (before && journal.size() == timeline.entries &&
          std::ranges::count_if(journal, has_outcome) <=
              std::ranges::count_if(journal_in(before->json), has_outcome)))
-      restart_timeline(step, event.entity, timeline);
+      restart_timeline(records, event.entity, timeline);
     mark_advance(timeline, journal.size(), now);
     // A wait may end at once, and the function then await an earlier handle.
     if (!journal.empty() && has_outcome(journal.back()))
       mark_advance(timeline, journal.size(), now);
   }
-  put_timeline(step.records, event.entity, std::move(timeline));
+  put_timeline(records, event.entity, std::move(timeline));
 }
 
-WorkflowEnd record_last_step(ShardStep& step, const Event& event,
+WorkflowEnd record_last_step(ShardRecords& records, StepOutput& output, const Event& event,
                              const std::optional<StoredState>& before, const Outcome& outcome,
                              const TraceParent& trace) {
   const WorkflowOutcome end = workflow_outcome_in(outcome.state);
   if (end != WorkflowOutcome::Returned) {
-    const base::LogFields fields = log_fields(step.host.application->schema(), event.entity, trace);
+    const base::LogFields fields = log_fields(records.schema(), event.entity, trace);
     const std::string reason = json_string(workflow_refusal(outcome.state));
-    step.log(base::Severity::Warning,
-             fmt::format("{}: the workflow has ended without a result ({}): {}", fields.entity,
-                         kWorkflowOutcomeNames.at(static_cast<std::size_t>(end)),
-                         base::on_one_line(base::truncated(reason, kLoggedReasonBytesMax))),
-             fields);
+    output.log(base::Severity::Warning,
+               fmt::format("{}: the workflow has ended without a result ({}): {}", fields.entity,
+                           kWorkflowOutcomeNames.at(static_cast<std::size_t>(end)),
+                           base::on_one_line(base::truncated(reason, kLoggedReasonBytesMax))),
+               fields);
   }
-  WorkflowHistory history = final_history(step, event, before, outcome);
+  WorkflowHistory history = final_history(records, event, before, outcome);
   history.trace = trace;
-  return record_end(step, event.entity, end, std::move(history));
+  return record_end(records, event.entity, end, std::move(history));
 }
 
-void record_attempts(ShardStep& step, const OpenTask& open, const TaskProgress& progress) {
-  auto mark = keeps_histories(step) ? mark_of_task(open, progress) : std::nullopt;
-  if (!mark || !step.records.has(prefix_of(Space::OpenWorkflow, open.entity))) return;
-  mark->unix_time = step.access.peek_time().unix_time;
-  Timeline timeline = timeline_or_new(step, open.entity);
+void record_attempts(ShardRecords& records, const OpenTask& open, const TaskProgress& progress) {
+  auto mark = keeps_histories(records) ? mark_of_task(open, progress) : std::nullopt;
+  if (!mark || !records.has(prefix_of(Space::OpenWorkflow, open.entity))) return;
+  mark->unix_time = records.access().peek_time().unix_time;
+  Timeline timeline = timeline_or_new(records, open.entity);
   timeline.marks.push_back(*std::move(mark));
-  put_timeline(step.records, open.entity, std::move(timeline));
+  put_timeline(records, open.entity, std::move(timeline));
 }
 
 WorkflowHistory history_so_far(const Transaction& records, const EntityId& workflow,
@@ -214,18 +214,18 @@ WorkflowHistory history_so_far(const Transaction& records, const EntityId& workf
                       find_timeline(records, workflow).value_or(Timeline{}));
 }
 
-WorkflowEnd record_end(ShardStep& step, const EntityId& workflow, WorkflowOutcome outcome,
+WorkflowEnd record_end(ShardRecords& records, const EntityId& workflow, WorkflowOutcome outcome,
                        WorkflowHistory history) {
-  if (!step.rules.has_histories) return {};
+  if (!records.rules().has_histories) return {};
   std::string key = prefix_of(Space::EndCount, partition_of(workflow.key)) + workflow.type;
-  auto counts = step.records.get<OutcomeCounts>(key).value_or(OutcomeCounts{});
+  auto counts = records.get<OutcomeCounts>(key).value_or(OutcomeCounts{});
   counts.resize(std::max(counts.size(), kWorkflowOutcomeNames.size()));
   ++counts[static_cast<std::size_t>(outcome)];
-  step.records.put(std::move(key), counts);
-  const WorkflowEnd end{outcome, step.access.peek_time().unix_time};
-  erase_timeline(step.records, workflow);
+  records.put(std::move(key), counts);
+  const WorkflowEnd end{outcome, records.access().peek_time().unix_time};
+  erase_timeline(records, workflow);
   history.run.signals.clear();
-  if (keeps_histories(step)) put_history(step, workflow, end, std::move(history));
+  if (keeps_histories(records)) put_history(records, workflow, end, std::move(history));
   return end;
 }
 

@@ -44,36 +44,36 @@ std::string timeline_chunk_key(const EntityId& workflow, std::uint64_t chunk) {
 
 /// Evicts the oldest histories of one rank in the served partitions, while `is_needed` holds.
 template <typename Condition>
-void evict_oldest(ShardStep& step, HistoryRank rank, const Condition& is_needed) {
+void evict_oldest(ShardRecords& records, HistoryRank rank, const Condition& is_needed) {
   if (!is_needed()) return;
-  const table::Table before = step.records.table();
+  const table::Table before = records.table();
   std::map<std::string_view, std::string_view> oldest;  // the next key of each partition, by time
   const auto add_next = [&](Partition partition, const std::string& from) {
     if (const auto entry = before.first(eviction_prefix(partition, rank), from))
       oldest.emplace(entry->key.substr(table::kPrefixBytes), entry->key);
   };
   for (std::size_t each = 0; each < kPartitions; ++each)
-    if (step.serves(static_cast<Partition>(each))) add_next(static_cast<Partition>(each), {});
+    if (records.serves(static_cast<Partition>(each))) add_next(static_cast<Partition>(each), {});
   while (!oldest.empty() && is_needed()) {
     std::string index(oldest.extract(oldest.begin()).mapped());
     add_next(partition_in(index), index + '\0');
-    step.records.erase(index);
+    records.erase(index);
     std::string key = indexed_key(Space::History, index.erase(table::kPrefixBytes, 1));
     if (rank == HistoryRank::Open) {
-      step.effects.count_state("timeline of an open workflow evicted");
-      erase_timeline(step.records, entity_in(key));
+      records.count_state("timeline of an open workflow evicted");
+      erase_timeline(records, entity_in(key));
     } else {
-      step.effects.count_state("history evicted");
-      step.records.erase(std::move(key));
+      records.count_state("history evicted");
+      records.erase(std::move(key));
     }
   }
 }
 
-bool holds_moving_histories(const ShardStep& step) {
+bool holds_moving_histories(const ShardRecords& records) {
   for (std::size_t each = 0; each < kPartitions; ++each)
-    if (const auto partition = static_cast<Partition>(each); !step.serves(partition))
+    if (const auto partition = static_cast<Partition>(each); !records.serves(partition))
       for (const Space space : {Space::Timeline, Space::History})
-        if (step.access.table().first(prefix_of(space, partition))) return true;
+        if (records.access().table().first(prefix_of(space, partition))) return true;
   return false;
 }
 
@@ -110,17 +110,17 @@ void erase_timeline(Transaction& records, const EntityId& workflow) {
     records.erase(timeline_chunk_key(workflow, each));
 }
 
-void put_history(ShardStep& step, const EntityId& workflow, const WorkflowEnd& end,
+void put_history(ShardRecords& records, const EntityId& workflow, const WorkflowEnd& end,
                  WorkflowHistory history) {
-  const std::size_t bytes_max = std::min(kHistoryBytesMax, step.host.limits.histories / 2);
+  const std::size_t bytes_max = std::min(kHistoryBytesMax, records.host().limits.histories / 2);
   std::string value = cluster::encode(history);
   if (value.size() > bytes_max) {
     history.abridge(bytes_max);
     value = cluster::encode(history);
   }
   if (value.size() > bytes_max) return;
-  step.records.add(prefix_of(Space::History, workflow), std::move(value));
-  step.records.add(eviction_key(workflow, end));
+  records.add(prefix_of(Space::History, workflow), std::move(value));
+  records.add(eviction_key(workflow, end));
 }
 
 void erase_history(Transaction& records, const EntityId& workflow, const StoredState& state) {
@@ -130,27 +130,27 @@ void erase_history(Transaction& records, const EntityId& workflow, const StoredS
   records.erase(eviction_key(workflow, state.end));
 }
 
-base::Duration evict_histories(ShardStep& step) {
-  const std::size_t budget = step.host.limits.histories;
-  const std::size_t before = history_bytes(step.access.table());
-  const auto used = [&] { return history_bytes(step.records.table()); };
+base::Duration evict_histories(ShardRecords& records) {
+  const std::size_t budget = records.host().limits.histories;
+  const std::size_t before = history_bytes(records.access().table());
+  const auto used = [&] { return history_bytes(records.table()); };
   // The first test saves a copy of the table. A record counts less than twice its written bytes.
-  if (before + 2 * step.records.written_bytes() <= budget || used() <= budget)
+  if (before + 2 * records.written_bytes() <= budget || used() <= budget)
     return base::Duration::max();
   // Histories that are moving cannot be evicted, and better ones must not give way in their place.
-  const bool awaits_move = before > budget && holds_moving_histories(step);
+  const bool awaits_move = before > budget && holds_moving_histories(records);
   const std::size_t target = awaits_move ? before
                                          : std::max(budget - std::min(budget / 16, kEvictedBytes),
                                                     before - std::min(before, kEvictedBytes));
   const auto is_over = [&] { return used() > target; };
-  evict_oldest(step, HistoryRank::Successful, is_over);
+  evict_oldest(records, HistoryRank::Successful, is_over);
   // A burst of starts must not displace the failures, nor old failures the times of new workflows.
-  evict_oldest(step, HistoryRank::Open, [&] {
-    return is_over() && usage_of(step.records.table(), Space::Timeline).bytes > budget / 4;
+  evict_oldest(records, HistoryRank::Open, [&] {
+    return is_over() && usage_of(records.table(), Space::Timeline).bytes > budget / 4;
   });
   if (used() <= budget) return base::Duration::max();
-  evict_oldest(step, HistoryRank::Unsuccessful, is_over);
-  evict_oldest(step, HistoryRank::Open, is_over);
+  evict_oldest(records, HistoryRank::Unsuccessful, is_over);
+  evict_oldest(records, HistoryRank::Open, is_over);
   if (used() <= budget) return base::Duration::max();
   return awaits_move ? kMovePollInterval : kEvictionInterval;
 }

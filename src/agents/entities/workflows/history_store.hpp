@@ -6,7 +6,7 @@
 #include <optional>
 #include <vector>
 
-#include "agents/entities/host/shard_step.hpp"
+#include "agents/entities/host/shard_records.hpp"
 #include "agents/entities/workflows/history.hpp"
 
 namespace ovid::entities {
@@ -20,14 +20,14 @@ void put_timeline(Transaction& records, const EntityId& workflow, Timeline timel
 void erase_timeline(Transaction& records, const EntityId& workflow);
 
 /// Abridges the history if it is large, and discards it if it would still take half of the budget.
-void put_history(ShardStep& step, const EntityId& workflow, const WorkflowEnd& end,
+void put_history(ShardRecords& records, const EntityId& workflow, const WorkflowEnd& end,
                  WorkflowHistory history);
 /// Erases the timeline or the history of the workflow that has this state.
 void erase_history(Transaction& records, const EntityId& workflow, const StoredState& state);
 
 /// Evicts histories, so that the step adds nothing beyond the budget. A shard that was over its
 /// budget before needs several steps. Returns the time until the next one, or the maximum.
-base::Duration evict_histories(ShardStep& step);
+base::Duration evict_histories(ShardRecords& records);
 
 /// Erases the histories that have lost their workflows in a salvage, and rebuilds the index.
 void repair_histories(table::Table& table, Partition partition);

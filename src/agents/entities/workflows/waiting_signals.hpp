@@ -8,29 +8,32 @@
 #include <set>
 #include <span>
 #include <string>
+#include <vector>
 
-#include "agents/entities/host/shard_step.hpp"
+#include "agents/entities/host/shard_records.hpp"
 
 namespace ovid::entities {
 
-bool has_waiting_signal(const ShardStep& step, const EntityId& entity);
+/// The oldest waiting signal of one method.
+struct SignalHead {
+  std::string member;
+  std::string key;
+  std::uint64_t arrival;
+};
+
+/// Returns the heads in the order of their arrivals.
+std::vector<SignalHead> signal_heads(const ShardRecords& records, const EntityId& entity);
+bool has_waiting_signal(const ShardRecords& records, const EntityId& entity);
 /// Returns whether a waiting signal is one of these members, and has come before this arrival.
-bool has_earlier_signal(const ShardStep& step, const EntityId& entity,
+bool has_earlier_signal(const ShardRecords& records, const EntityId& entity,
                         std::span<const std::string> members, std::uint64_t arrival);
 /// Returns whether the sender of this send has a waiting signal with a higher arrival.
-bool has_later_signal_of_sender(const ShardStep& step, const Message& send, std::uint64_t arrival);
+bool has_later_signal_of_sender(const ShardRecords& records, const Message& send,
+                                std::uint64_t arrival);
 /// Returns member_of() each waiting signal, but for the one with this arrival.
-std::set<std::string> waiting_members(const ShardStep& step, const EntityId& entity,
+std::set<std::string> waiting_members(const ShardRecords& records, const EntityId& entity,
                                       std::uint64_t except);
-/// Returns whether a new event would end the wait, although a waiting signal could.
-bool passes_awaited_signal(const ShardStep& step, const Event& event);
-/// Returns whether the event is a signal that has to let a waiting one go first.
-bool follows_waiting_signal(const ShardStep& step, const Event& event, std::uint64_t arrival);
 /// Sets the timer that admits the entity's waiting signals, if it has any.
-void schedule_admission(ShardStep& step, const EntityId& entity);
-/// Does the work of that timer: it runs the waiting signals until one finds no room.
-void admit_signals(ShardStep& step, const EntityId& entity);
-/// Runs the oldest waiting signal of the leftmost member of the wait that has one.
-Retried admit_awaited_signal(ShardStep& step, const EntityId& entity);
+void schedule_admission(ShardRecords& records, const EntityId& entity);
 
 }  // namespace ovid::entities

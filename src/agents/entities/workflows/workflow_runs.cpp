@@ -14,10 +14,10 @@ bool answers_call(const Message& message, const Outcome& outcome, std::size_t in
 }
 
 /// The incarnation keeps a restore from reusing a name, as it does for the ids of tasks.
-std::uint64_t new_run_name(ShardStep& step, const EntityId& workflow) {
-  if (!step.rules.names_runs) return 0;
-  const std::uint64_t sequence = step.records.take_sequences(partition_of(workflow.key), 1);
-  return base::text_hash(fmt::format("{}-{}", step.host.incarnation, sequence)) | 1;
+std::uint64_t new_run_name(ShardRecords& records, const EntityId& workflow) {
+  if (!records.rules().names_runs) return 0;
+  const std::uint64_t sequence = records.take_sequences(partition_of(workflow.key), 1);
+  return base::text_hash(fmt::format("{}-{}", records.host().incarnation, sequence)) | 1;
 }
 
 RunNames::RunNames(const Message& message, const Outcome& outcome, const std::optional<Wait>& wait,

@@ -9,7 +9,7 @@
 #include <functional>
 #include <optional>
 
-#include "agents/entities/host/shard_step.hpp"
+#include "agents/entities/host/shard_records.hpp"
 
 namespace ovid::entities {
 
@@ -39,7 +39,7 @@ class RunNames {
 
 /// Returns whether this send of the outcome is the reply to the call that the handler has got.
 bool answers_call(const Message& message, const Outcome& outcome, std::size_t index);
-std::uint64_t new_run_name(ShardStep& step, const EntityId& workflow);
+std::uint64_t new_run_name(ShardRecords& records, const EntityId& workflow);
 /// Returns whether this is a reply or a forwarded cancellation for another run than the open one.
 bool is_for_another_run(const Message& message, const std::optional<StoredState>& state);
 

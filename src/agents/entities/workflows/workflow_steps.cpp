@@ -8,7 +8,6 @@
 #include "agents/entities/workflows/history_steps.hpp"
 #include "agents/entities/workflows/workflow_record.hpp"
 #include "agents/entities/workflows/workflow_text.hpp"
-#include "core/agent/callers.hpp"
 #include "core/base/shown.hpp"
 
 namespace ovid::entities {
@@ -18,13 +17,13 @@ namespace {
 constexpr base::Duration kTerminatedRetention = std::chrono::hours(24);
 
 void release_parked_events(ShardStep& step, const EntityId& entity) {
-  const table::Table before = step.records.table();
+  const table::Table before = step.records().table();
   before.scan(prefix_of(Space::Parked, entity), {}, [&](table::Table::Entry entry) {
     auto parked = cluster::decode_stored<Parked>(entry.value);
-    if (std::exchange(parked.code, 0) != 0) step.records.put(std::string(entry.key), parked);
+    if (std::exchange(parked.code, 0) != 0) step.records().put(std::string(entry.key), parked);
     return true;
   });
-  step.review_parked();
+  step.records().review_parked();
 }
 
 }  // namespace
@@ -36,9 +35,9 @@ void refuse_dropped_call(ShardStep& step, const Message& call) {
 
 void terminate_workflow(ShardStep& step, const EntityId& workflow, const std::string& reason) {
   const std::string key = prefix_of(Space::Entity, workflow);
-  StoredState state = step.records.get<StoredState>(key).value();
+  StoredState state = step.records().get<StoredState>(key).value();
   const WorkflowRecord record = take_workflow_record(state.json).value();
-  WorkflowHistory history = history_so_far(step.records, workflow, record);
+  WorkflowHistory history = history_so_far(step.records(), workflow, record);
   history.run = record;
   history.trace = state.wait.value().trace;
   TaskResult end = refusal(reason);
@@ -51,40 +50,22 @@ void terminate_workflow(ShardStep& step, const EntityId& workflow, const std::st
   step.apply({.event = {Event::Cause::Send, workflow}}, deletion);
   // The fields keep their version, because they may still need an upgrade.
   StoredState ended{state.version, refused_workflow_state(state.json, end.text)};
-  ended.end = record_end(step, workflow, WorkflowOutcome::Terminated, std::move(history));
-  step.records.put(key, ended);
+  ended.end = record_end(step.records(), workflow, WorkflowOutcome::Terminated, std::move(history));
+  step.records().put(key, ended);
   if (state.wait.value().run != 0 ||
       std::ranges::none_of(record.journal, &JournalEntry::may_still_reply))
     release_key(step, workflow);
-  step.effects.reply(agent::kListeners, {base::Bytes::of(end_notice_of(workflow))});
+  step.output().notify(end_notice_of(workflow));
   release_parked_events(step, workflow);
 }
 
-bool keeps_its_key(const ShardStep& step, const EntityId& workflow) {
-  return !step.records.table().find(timer_key(workflow, kForgetMethod, "[]")) &&
-         !step.records.first(parked_prefix(workflow, Event::Cause::Timer));
-}
-
 void release_key(ShardStep& step, const EntityId& workflow) {
-  step.set_timer(timer_key(workflow, kForgetMethod, "[]"), kTerminatedRetention);
-}
-
-bool asks_for_open_result(const Schema& schema, const Event& event,
-                          const std::optional<StoredState>& state) {
-  return event.cause == Event::Cause::Query && event.method == kWorkflowResultQuery &&
-         event.arguments == "{}" && state && state->wait &&
-         schema.stored_type(event.entity.type)->is_workflow;
-}
-
-bool forgets_too_early(const ShardStep& step, const Event& event) {
-  return event.method == kForgetMethod &&
-         (step.records.first(parked_prefix(event.entity, Event::Cause::Send)) ||
-          step.records.first(timer_key(event.entity, kAdmitMethod, "[]")));
+  step.records().set_timer(timer_key(workflow, kForgetMethod, "[]"), kTerminatedRetention);
 }
 
 void forget_workflow(ShardStep& step, const EntityId& workflow) {
-  const auto state = step.records.get<StoredState>(prefix_of(Space::Entity, workflow));
-  const Schema::Type* const type = step.host.application->schema().stored_type(workflow.type);
+  const auto state = step.records().state_of(workflow);
+  const Schema::Type* const type = step.records().schema().stored_type(workflow.type);
   // New code may have made a plain entity of it, whose state is in use.
   if (!state || state->wait || (type && !type->is_workflow)) return;
   step.apply({.event = {Event::Cause::Send, workflow}}, {.deletes = true});

@@ -39,6 +39,13 @@ bool is_signal(const Schema& schema, const Event& event) {
          !is_cancellation(event.method);
 }
 
+bool may_end_a_wait(const Schema& schema, const Event& event) {
+  const Schema::Type* const type = schema.stored_type(event.entity.type);
+  return type && type->is_workflow && event.cause != Event::Cause::Timer &&
+         (event.method == kReplyMethod || is_cancellation(event.method) ||
+          is_signal(schema, event));
+}
+
 std::string hidden_invocation_text(std::string_view method, std::string_view arguments) {
   const std::vector<JsonPart> parts = json_parts(arguments);
   const auto text_at = [&](std::size_t index) { return json_string(parts[index].value); };

@@ -29,6 +29,8 @@ inline bool is_cancellation(std::string_view method) {
 }
 /// Returns whether the event is for a signal method of a workflow.
 bool is_signal(const Schema& schema, const Event& event);
+/// Returns whether the event is a signal, a cancellation or a reply for a workflow.
+bool may_end_a_wait(const Schema& schema, const Event& event);
 
 /// Words an invocation of a hidden handler, as in `the result of Seats/LH1/reserve: null`,
 /// `the wait for approve times out` or `a cancellation by Trip/a`. Without the arguments, it names

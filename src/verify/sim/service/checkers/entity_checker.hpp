@@ -137,7 +137,7 @@ class EntityChecker final : public Plugin {
   FakeTasks& tasks_;
   std::map<std::string, Checked> applications_;  // by agent
   std::map<cluster::GroupId, Frontier> groups_;
-  /// This has the moment of each restore that must count the whole age of its images, by token.
+  /// The moment of each restore that must count the whole age of its images, by token.
   std::map<std::uint64_t, base::Time> exact_restores_;
   std::set<std::uint64_t> inputs_;                    // see EntityModel::Step
   std::map<std::string, bool> has_unfinished_story_;  // by agent

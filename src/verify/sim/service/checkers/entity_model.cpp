@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 
 #include "agents/entities/check/task_ends.hpp"
-#include "agents/entities/host/task_steps.hpp"
+#include "agents/entities/host/open_tasks.hpp"
 #include "agents/entities/json/parts.hpp"
 #include "agents/entities/transaction.hpp"
 #include "core/base/shown.hpp"

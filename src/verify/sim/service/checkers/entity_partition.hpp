@@ -43,7 +43,7 @@ struct EntityPartition {
     entities::Message message{};
     bool was_parked = false;  ///< in the backup from which it was restored
     std::string task{};       ///< as in entities::Parked
-    /// This is the time of the partition at which it has kept the message without an effect.
+    /// The time of the partition at which it has kept the message without an effect.
     std::optional<base::Duration> reached{};
     bool lacks_room = false;                             ///< It is a signal that waits.
     bool is_refused = false;                             ///< It is parked after a refusal.
@@ -67,7 +67,7 @@ struct EntityPartition {
   std::map<std::uint64_t, Message> results{};   ///< by the sequence of their task
   std::map<std::string, Reply> replies{};       ///< by their key in Space::CompactReply
   base::Duration time = base::Duration::min();  ///< the latest that a handler has seen
-  /// This has Work::turned_away for clients, by the workflow and the method.
+  /// Work::turned_away for clients, by the workflow and the method.
   std::map<entities::EntityId, std::map<std::string, base::Duration>> turned_away_calls{};
 };
 

@@ -103,7 +103,7 @@ class LeaderChecker final : public Plugin {
   ServiceRun& run_;
   base::Duration settling_time_{};
   std::map<cluster::BoxNumber, base::Time> started_at_;
-  std::map<cluster::GroupId, SeenTerm> terms_;  // These are the latest ones.
+  std::map<cluster::GroupId, SeenTerm> terms_;  // The latest term of each group.
   cluster::Version version_ = 0;
   base::Time changing_at_{};
 };

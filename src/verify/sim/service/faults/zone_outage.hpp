@@ -30,7 +30,7 @@ class ZoneOutage final : public Plugin {
   std::uint64_t proposals_left_ = 0;  // It begins after so many changes of voters.
   std::set<cluster::BoxNumber> boxes_;
   base::Time until_{};
-  std::uint64_t tolerant_change_ = 0;  // This is its token.
+  std::uint64_t tolerant_change_ = 0;  // The token of that change.
 };
 
 }  // namespace ovid::service_sim
