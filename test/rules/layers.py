@@ -3,7 +3,8 @@
 
 A directory of src includes only earlier ones in ORDER, and so does a directory within its group.
 MAY_INCLUDE narrows that for each layer. A file's layer is the longest key of MAY_INCLUDE that is a
-prefix of its directory under src.
+prefix of its directory under src. Within _ACYCLIC, a source and its header count as one module, and
+no modules depend on each other in a cycle.
 """
 import pathlib
 import re
@@ -196,6 +197,8 @@ _ONLY_IN = {re.compile(r"zmq(_addon)?\.hp?p?$"): "platform/zeromq",
 
 _FILE = re.compile(r"include/ovid/[a-z0-9_/]+\.hpp|src/[a-z0-9_/]+\.[ch]pp")
 
+_ACYCLIC = "src/agents/entities/"
+
 # The sources without a header, one for each program.
 MAINS = ("src/app/main.cpp", "src/app/labs_main.cpp", "src/bench/main.cpp",
          "src/sdk/python/mesh_module.cpp", "src/sdk/python/module.cpp")
@@ -228,8 +231,17 @@ def check(root: pathlib.Path) -> List[Finding]:
             found += (Finding(name, cpp_text.line_of(code, hit.start()),
                               f"`{hit.group().rstrip('(:{; ')}` in {layer}, which is below the "
                               "platform") for hit in _IMPURE_NAMES.finditer(code))
-    return found + [Finding(cycle[0], 1, "includes itself: " + " -> ".join(cycle))
-                    for cycle in _cycles(graph)]
+    found += (Finding(cycle[0], 1, "includes itself: " + " -> ".join(cycle))
+              for cycle in _cycles(graph))
+    return found + [Finding(cycle[0], 1, "is in a cycle of modules: " + " -> ".join(cycle))
+                    for cycle in _cycles(_modules(graph))]
+
+
+def _modules(graph: Dict[str, List[str]]) -> Dict[str, List[str]]:
+    """Returns the graph of _ACYCLIC, in which each header also has the includes of its source."""
+    return {name: [target for part in (name, name[:-len("hpp")] + "cpp")
+                   for target in graph.get(part, []) if target != name]
+            for name in graph if name.startswith(_ACYCLIC) and name.endswith(".hpp")}
 
 
 def _layer(included_as: str) -> "str | None":

@@ -95,6 +95,14 @@ class LayersTest(RuleTest):
                 self.assertEqual(self.found_with(layers.check, {name: f'#include "{header}"\n'}),
                                  [f"{name}:1"] if found else [])
 
+    def test_the_sources_of_entities_do_not_call_back_into_their_users(self) -> None:
+        home = "src/agents/entities/host/"
+        own, other = (f'#include "agents/entities/host/{name}.hpp"\n' for name in ("low", "top"))
+        files = {home + "low.hpp": "", home + "low.cpp": own, home + "top.hpp": own}
+        self.assertEqual(self.found_with(layers.check, files), [])
+        files[home + "low.cpp"] += other
+        self.assertEqual(self.found_with(layers.check, files), [home + "low.hpp:1"])
+
     def test_nothing_is_found_in_a_tidy_repository(self) -> None:
         self.assertEqual(layers.check(self.root), [])
 
