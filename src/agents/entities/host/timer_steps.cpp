@@ -123,6 +123,18 @@ void end_grace_period(ShardStep& step, const Event& event) {
     step.apply({.event = forget, .from = event.entity}, {.deletes = true});
 }
 
+/// Returns the time until the partition's first timer is due, which has this deadline. A held timer
+/// also holds the later ones, so that they keep their order.
+base::Duration time_until_first(ShardRecords& records, Partition partition,
+                                base::Duration deadline) {
+  const base::Duration now = records.now(partition);
+  if (deadline > now) return deadline - now;
+  const auto index = records.table().first(prefix_of(Space::TimerIndex, partition));
+  const auto timer = records.get<StoredTimer>(indexed_key(Space::Timer, index.value().key));
+  return timer && timer->deadline == deadline ? time_until_due(records, *timer, now)
+                                              : deadline - now;
+}
+
 }  // namespace
 
 base::Duration fire_timers(ShardStep& step) {
@@ -133,7 +145,7 @@ base::Duration fire_timers(ShardStep& step) {
     return records.table().first(prefix_of(kIndex, partition));
   };
   const auto schedule = [&](Partition partition, base::Duration deadline) {
-    earliest.emplace(deadline - records.now(partition), partition);
+    earliest.emplace(time_until_first(records, partition, deadline), partition);
   };
   base::Duration wait = kNoDeadline;
   const std::string space = prefix_of(kIndex);
@@ -153,7 +165,7 @@ base::Duration fire_timers(ShardStep& step) {
     const Partition partition = earliest.extract(earliest.begin()).value().second;
     // A timer of another partition may have renewed the expected event that was due here.
     if (const std::string index(first_of(partition)->key);
-        deadline_in(index) <= records.now(partition))
+        time_until_first(records, partition, deadline_in(index)) <= base::Duration())
       fire_timer(step, index);
     if (const auto next = first_of(partition)) schedule(partition, deadline_in(next->key));
   }

@@ -1,6 +1,7 @@
 #include "agents/entities/workflows/event_order.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <functional>
 #include <set>
 #include <utility>
@@ -13,6 +14,12 @@
 
 namespace ovid::entities {
 namespace {
+
+/// Unix time stands still after the clocks were set back, and timers must fire nevertheless.
+constexpr base::Duration kHoldMax = std::chrono::seconds(1);
+/// A library gets Unix time as a double, and may round it to microseconds. So a stored date, and
+/// the time that its handler sees, can each be almost 1 µs too early.
+constexpr base::Duration kDateRounding = std::chrono::microseconds(2);
 
 /// The parked and the expected events of a workflow, as one of its events sees them. It borrows its
 /// arguments.
@@ -113,13 +120,24 @@ bool awaits_expected_event(const ShardRecords& records, const EntityId& workflow
       expected, [&](const ExpectedEvent& each) { return wait.may_end_with(each.member); });
 }
 
+base::Duration time_until_due(const ShardRecords& records, const StoredTimer& timer,
+                              base::Duration now) {
+  const base::Duration to_deadline = timer.deadline - now;
+  const base::Duration to_date = timer.unix_time - records.unix_time();
+  // The date of a timer without a delay is the very time of its step, and needs no rounding.
+  const bool has_reached_date = to_date == base::Duration() || to_date <= -kDateRounding;
+  if (to_deadline > base::Duration() || has_reached_date) return to_deadline;
+  return std::min(to_date + kDateRounding, to_deadline + kHoldMax);
+}
+
 std::optional<std::string> find_timeout(const ShardRecords& records, const EntityId& workflow) {
   const auto timer = records.first(prefix_of(Space::Timer, workflow) + kTimeoutMethod);
   return timer ? std::optional<std::string>(timer->key) : std::nullopt;
 }
 
 bool has_expired(const ShardRecords& records, const std::string& timeout, base::Duration now) {
-  return records.get<StoredTimer>(timeout).value().deadline <= now &&
+  return time_until_due(records, records.get<StoredTimer>(timeout).value(), now) <=
+             base::Duration() &&
          !awaits_expected_event(records, entity_in(timeout));
 }
 

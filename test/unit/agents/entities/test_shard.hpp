@@ -166,7 +166,7 @@ class TestShard final : public agent::AsValues, public table::Access {
   std::span<const std::string_view> upcoming_requests() const override { return upcoming; }
   agent::StepTime peek_time() const override {
     const base::Duration seen = elapsed - staleness.value_or(base::Duration());
-    return {std::chrono::hours(1000) + seen, seen};
+    return {std::chrono::hours(1000) + seen - unix_lag, seen};
   }
   bool has_fresh_time() const override { return !staleness; }
   bool can_await_round() const override { return staleness.has_value(); }
@@ -185,6 +185,7 @@ class TestShard final : public agent::AsValues, public table::Access {
   table::Table stored;
   cluster::SlotSet served{agent::SlotRange{}};
   base::Duration elapsed{};
+  base::Duration unix_lag{};  ///< How far Unix time has fallen behind the elapsed time.
   std::optional<base::Duration> wakes_at;
   std::optional<base::Duration> stamps_at;
   std::optional<base::Duration> staleness;  ///< Calls get so old a time, until a timer fires.

@@ -66,6 +66,7 @@ EntityModel::Step committed_step(const cluster::Machine& machine, const cluster:
   EntityModel::Step done{.table = machine.table(),
                          .version = machine.state().version,
                          .elapsed = machine.state().timestamp.time.elapsed,
+                         .unix_time = machine.state().timestamp.time.unix_time,
                          .before = machine.table(),
                          .level = machine.state().level,
                          .has_fresh_time = follows_round(machine.state().timestamp),

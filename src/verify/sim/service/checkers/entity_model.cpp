@@ -279,6 +279,11 @@ EntityModel::Work EntityModel::take_timer(const Observation& seen, const Step& s
     violate("the timer {} has fired before its deadline", event_text(event));
   if (const base::Duration early = timer.not_before - step.now; early > step.tolerance)
     violate("the timer {} has fired {:.3f} ms early", event_text(event), base::in_ms(early));
+  // The end of a retention is no date of the application's.
+  if (step.unix_time && step.unix_time < timer.date && seen.now < timer.deadline + kDateWaitMax &&
+      event.method != entities::kForgetMethod)
+    violate("the timer {} has seen a Unix time {:.3f} ms before its date", event_text(event),
+            base::in_ms(timer.date.value() - *step.unix_time));
   found->second.is_parked = true;
   if (has_returned(seen)) timers.erase(found);
   return static_cast<const Work&>(timer);
@@ -479,6 +484,7 @@ void EntityModel::apply(const Observation& seen, const Step& step, const Work& c
     const base::Duration delay = *timer.delay;
     partition.timers[event] = {delayed_work(cause, step, delay),
                                seen.now.value_or(base::Duration()) + delay};
+    if (step.unix_time) partition.timers[event].date = *step.unix_time + delay;
     if (!step.may_start_deadlines()) partition.timers[event].provisional_delay = delay;
     partition.timers[event].is_awaited &= timer.method != entities::kForgetMethod;
   }

@@ -49,9 +49,11 @@ class EntityModel {
     std::vector<std::string_view> written{};  ///< the keys that it has put
     std::vector<std::string_view> erased{};
     std::uint32_t version = 0;
-    base::Duration elapsed{};    ///< in the time of the shard
-    base::Time now{};            ///< This and the next one are true times.
-    base::Time called{};         ///< no later than the call that it serves
+    base::Duration elapsed{};  ///< in the time of the shard
+    /// The shard's Unix time, unless the step is made up.
+    std::optional<base::Duration> unix_time{};
+    base::Time now{};            ///< The true time.
+    base::Time called{};         ///< A true time, no later than the call that it serves.
     base::Duration tolerance{};  ///< how early wrong clocks may make a timer or an expiry
     bool is_paused = false;      ///< No relay has run since the last restore.
     /// The request of a relay or an operator that it has served.

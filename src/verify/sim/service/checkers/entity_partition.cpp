@@ -57,8 +57,10 @@ EntityPartition read_partition(const table::Table& table, entities::Partition pa
     read.states[std::move(entity)] = std::move(state);
   });
   scan_records<entities::StoredTimer>(table, partition, Space::Timer, [&](auto key, auto timer) {
-    if (const entities::Event event = entities::timer_in(key); !is_host_timer(event))
-      read.timers[event].deadline = timer.deadline;
+    const entities::Event event = entities::timer_in(key);
+    if (is_host_timer(event)) return;
+    read.timers[event].deadline = timer.deadline;
+    read.timers[event].date = timer.unix_time;
   });
   scan_records<entities::Outgoing>(table, partition, Space::Outbox, [&](auto key, auto outgoing) {
     const auto* open = std::get_if<entities::OpenTask>(&outgoing);

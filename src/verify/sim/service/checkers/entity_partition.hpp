@@ -3,6 +3,7 @@
 // The contents of one partition of an application, in the terms of its guarantees. The model
 // (entity_model.hpp) derives them from what handlers have done, and they are also read from tables.
 
+#include <chrono>
 #include <cstdint>
 #include <map>
 #include <set>
@@ -14,6 +15,9 @@
 #include "verify/sim/service/checkers/task_model.hpp"
 
 namespace ovid::service_sim {
+
+/// A timer waits for its date for at most this long after its deadline.
+inline constexpr base::Duration kDateWaitMax = std::chrono::seconds(1);
 
 struct EntityPartition {
   /// Something that has yet to take effect.
@@ -32,10 +36,12 @@ struct EntityPartition {
   struct Timer : Work {
     base::Duration deadline{};  ///< in the time of the partition
     bool is_parked = false;
-    /// A timeout has waited for an expected event up to this time.
+    /// The time up to which a timeout has waited for an expected event, or for its date.
     base::Duration held_until = base::Duration::min();
     /// It was set with a stale timestamp, and this delay has yet to count from a fresh one.
     std::optional<base::Duration> provisional_delay{};
+    /// The Unix time of its step plus its delay; nullopt if that is unknown.
+    std::optional<base::Duration> date{};
   };
   struct Task : Work, TaskModel {};
   /// A send, or the end of a task.

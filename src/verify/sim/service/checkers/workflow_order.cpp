@@ -16,6 +16,8 @@ using Cause = entities::Event::Cause;
 
 /// An event that was turned away keeps its place for at least this long.
 constexpr base::Duration kTurnedAwayGrace = std::chrono::seconds(60);
+/// A timer may wait until Unix time is this far past its date, because libraries round both.
+constexpr base::Duration kDateRoundingMax = std::chrono::microseconds(2);
 
 base::Duration time_at(const entities::EntityId& entity, const EntityModel::Step& step) {
   return time_of(step.table, entities::partition_of(entity.key), step.elapsed);
@@ -61,6 +63,17 @@ EntityPartition::Timer* WorkflowOrder::find_timeout(const entities::EntityId& wo
              : nullptr;
 }
 
+void WorkflowOrder::note_wait_for_date(const entities::EntityId& workflow, const Step& step) {
+  EntityPartition::Timer* const timeout = find_timeout(workflow);
+  const auto record =
+      step.before.first(prefix_of(entities::Space::Timer, workflow) + entities::kTimeoutMethod);
+  if (!timeout || !record || !step.unix_time) return;
+  const auto stored = cluster::decode_stored<entities::StoredTimer>(record->value);
+  if (*step.unix_time < stored.unix_time + kDateRoundingMax)
+    timeout->held_until = std::max(
+        timeout->held_until, std::min(time_at(workflow, step), stored.deadline + kDateWaitMax));
+}
+
 void WorkflowOrder::note_kept(const Step& step) {
   for (const std::string_view key : step.written) {
     const auto space = static_cast<entities::Space>(table::space_of(key));
@@ -72,6 +85,7 @@ void WorkflowOrder::note_kept(const Step& step) {
       timers.at(event).is_parked = true;
     EntityPartition::Message* const kept = find_message(parked.message);
     if (!kept) continue;
+    note_wait_for_date(event.entity, step);
     if (!kept->reached && !kept->was_parked) kept->reached = time_at(event.entity, step);
     kept->waits_since = time_at(event.entity, step);
     kept->lacks_room = space == entities::Space::WaitingSignal;
@@ -101,6 +115,7 @@ void WorkflowOrder::note_offers(const Step& step) {
     EntityPartition::Work* work = known;
     if (event.cause == Cause::Result && partition.tasks.contains(message.sequence))
       work = &partition.tasks.at(message.sequence);
+    note_wait_for_date(event.entity, step);
     if (work && !work->offered) work->offered = now;
     if (work && counts) work->turned_away = now;
   }
@@ -179,6 +194,7 @@ void WorkflowOrder::check(const entities::Observation& seen, const Step& step) {
   if (seen.outcome.keeps_state || event.cause == Cause::Query) return;
   const entities::OpenWait wait = wait_of(event.entity);
   if (wait.may_end_with(event)) {
+    note_wait_for_date(event.entity, step);
     check_overtaking(seen, wait, step);
     // The timeout of such a `first` only makes it take the member that is ready.
     if (!wait.has_ready_member()) check_lateness(seen.message, step);

@@ -49,6 +49,8 @@ class WorkflowOrder {
                         const Step& step);
   void check_lateness(const entities::Message& message, const Step& step);
   void forget_turned_away(const entities::EntityId& workflow);
+  /// Notes that the workflow's timeout has not expired before this step, if it waits for its date.
+  void note_wait_for_date(const entities::EntityId& workflow, const Step& step);
   /// These two return null if there is none.
   EntityPartition::Message* find_message(const entities::Message& message);
   EntityPartition::Timer* find_timeout(const entities::EntityId& workflow);

@@ -104,6 +104,44 @@ TEST(EntityHost, ATimerIsReplacedOnlyByEqualArgumentsAndFiresOnce) {
   EXPECT_EQ(shard.wakes_at, std::nullopt);
 }
 
+TEST(EntityHost, ATimerWaitsForItsDateAndSoDoLaterOnes) {
+  TestShard shard;
+  set_timer(shard, "[1]", 10s);
+  shard.unix_lag = 30ms;
+  set_timer(shard, "[2]", 10s + 5ms);
+  shard.advance(10s + 29ms);
+  EXPECT_EQ(shard.state("a"), "act;act;");
+  shard.advance(3ms);
+  EXPECT_EQ(shard.state("a"), "act;act;ring[1];ring[2];");
+}
+
+TEST(EntityHost, ATimerWaitsUntilNoRoundingCanPutItsHandlerBeforeItsDate) {
+  TestShard shard;
+  set_timer(shard, "[]", 10s);
+  shard.elapsed += 10s + 500ns;
+  shard.wake();
+  EXPECT_EQ(shard.state("a"), "act;");
+  shard.advance(2ms);
+  EXPECT_EQ(shard.state("a"), "act;ring[];");
+}
+
+TEST(EntityHost, AfterTheClocksWereSetBackATimerIsLateByASecondAtMost) {
+  TestShard shard;
+  set_timer(shard, "[]", 10s);
+  shard.unix_lag = 1h;
+  shard.advance(11s + 1ms);
+  EXPECT_EQ(shard.state("a"), "act;ring[];");
+}
+
+TEST(EntityHost, ATimerWithoutADelayIsNotHeldWhileUnixTimeStandsStill) {
+  TestShard shard;
+  set_timer(shard, "[]", 0s);
+  shard.elapsed += 5ms;
+  shard.unix_lag = 5ms;
+  shard.wake();
+  EXPECT_EQ(shard.state("a"), "act;ring[];");
+}
+
 TEST(EntityHost, AMovedTimerFiresOnlyInTheShardThatServesItAndKeepsItsDelay) {
   TestShard source;
   TestShard target;

@@ -32,6 +32,25 @@ TEST_F(TimeoutOrder, NoKindOfLateEventBeatsATimeoutThatHasNotFiredYet) {
   }
 }
 
+TEST_F(TimeoutOrder, NoEventEndsAWaitBeforeItsDate) {
+  wait_at(kReceive);
+  shard.elapsed += 60s + 10ms;
+  shard.unix_lag = 30ms;
+  send("note");
+  EXPECT_EQ(handled, "note ");
+  shard.elapsed += 21ms;
+  send("note");
+  EXPECT_EQ(handled, "note #timeout note ");
+}
+
+TEST_F(TimeoutOrder, ATimeoutBeatsALateSignalAfterTheClocksWereSetBack) {
+  wait_at(kReceive);
+  shard.unix_lag = 1h;
+  miss_the_deadline();
+  send("take");
+  EXPECT_EQ(handled, "#timeout take ");
+}
+
 TEST_F(TimeoutOrder, AnOperatorsLateRefusalRunsNoHandlerAndComesAfterTheTimeout) {
   wait_for_task();
   miss_the_deadline();
