@@ -1,5 +1,5 @@
-// Reads an application's source: its numbers, from which tests derive arguments, and the names of
-// its parameters.
+// Reads an application's source: its tokens, its numbers, from which tests derive arguments, and
+// the names of its parameters.
 
 import { comparisonsIn } from "./comparisons.mjs";
 
@@ -24,9 +24,11 @@ const endsOperand = (token) =>
   typeof token === "number" ||
   (/^[\w$#\x80-\uffff"')\]]|^(\+\+|--)$/.test(token ?? "") && !KEYWORD.test(token));
 
-/** Splits source text into numbers and the texts of other tokens. It leaves out comments. */
-function tokensOf(text) {
-  const tokens = [];
+/**
+ * Splits source text into tokens, each with its `offset` and its `source`. The `value` is a number
+ * or the text of another token. Comments and whitespace have none.
+ */
+export function* tokensOf(text) {
   const braces = []; // Each open brace is true if it belongs to a template.
   let at = 0;
   const take = (pattern) => {
@@ -35,27 +37,31 @@ function tokensOf(text) {
     if (match) at = pattern.lastIndex;
     return match;
   };
-  while (at < text.length) {
-    const [, number, other] = take(TOKEN);
+  for (let previous; at < text.length; ) {
+    const { 1: number, 2: other, index: offset } = take(TOKEN);
+    let value = other;
     if (other === "{") braces.push(false);
     if (number) {
-      tokens.push(Number(number.replaceAll("_", "")));
+      value = Number(number.replaceAll("_", ""));
     } else if (other === "`" || (other === "}" && braces.pop())) {
       const continues = take(TEMPLATE_TEXT)[1] === "${";
       if (continues) braces.push(true);
       // A template's expressions become a list in parentheses.
-      tokens.push(other === "`" ? (continues ? "(" : '""') : continues ? "," : ")");
-    } else if (other) {
-      const isRegExp = other === "/" && !endsOperand(tokens.at(-1)) && take(REGEXP_REST);
-      tokens.push(isRegExp ? '""' : other);
+      value = other === "`" ? (continues ? "(" : '""') : continues ? "," : ")";
+    } else if (other === "/" && !endsOperand(previous) && take(REGEXP_REST)) {
+      value = '""';
     }
+    previous = value ?? previous;
+    yield { value, offset, source: text.slice(offset, at) };
   }
-  return tokens;
 }
+
+const valuesOf = (text) =>
+  Array.from(tokensOf(text), ({ value }) => value).filter((value) => value !== undefined);
 
 /** Returns the first token of each parameter of a method, which is usually its name. */
 export function parameterNamesOf(method) {
-  const tokens = tokensOf(Function.prototype.toString.call(method));
+  const tokens = valuesOf(Function.prototype.toString.call(method));
   const names = [];
   for (let at = tokens.indexOf("("), depth = 0; at >= 0 && at < tokens.length; at++) {
     depth += Number(/^[([{]$/.test(tokens[at])) - Number(/^[)\]}]$/.test(tokens[at]));
@@ -88,7 +94,7 @@ function withoutOptions(tokens) {
 
 /** Returns the tokens of source text, with products folded. `named` collects its constants. */
 export function foldedTokensOf(text, named) {
-  const tokens = withoutOptions(tokensOf(text));
+  const tokens = withoutOptions(valuesOf(text));
   const folded = [];
   // After a dot, only a name in capitals is taken for a constant, as in `Order.LIMIT`.
   const valueAt = (at) =>

@@ -1,12 +1,12 @@
 // Follows a value through the source of functions, to decide whether it is only logged. This taint
 // analysis is approximate. It only confirms or refutes what the name of a logger suggests.
 
+import { tokensOf } from "./constants.mjs";
+
 const LOGGING_WORDS =
   /^(log|logger|logging|console|pino|winston|bunyan|print|debug|trace|stdout|stderr)$/i;
 const EFFECT = /\.(push|unshift|splice|add|set)$|^this\.(send|call)\(/;
-const COMMENT_OR_STRING = /\/\/.*|\/\*[^]*?\*\/|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'/;
-const REGEXP = /\/(?<=(?:[(,=:!&|?>]|return)\s*\/)(?:\\.|\[(?:\\.|[^\]\\\n])*\]|[^/\\[\n])+\//;
-const TEMPLATE_TEXT = /(?:\\[^]|\$(?!\{)|[^`\\$])*(?:`|\$|$)/y;
+const LITERAL = /^(?:["'/}][^]|`)/; // A string, a regular expression or a piece of a template.
 const CONTROL = /(?:if|while|for|for await|switch|catch)\s*(?=\()/y;
 const LABEL = /(?:\s|;|(?:try|catch(?=\s*\{)|finally|do|else)\b|(?:case\b[^:]*|default):)*/y;
 const STATEMENT_END = /;|\n(?<=(?:[\w$)\]}"]|\+\+|--)\s*)(?!\s*[-+*/.?:&|])/y;
@@ -29,20 +29,22 @@ export class Script {
   partners = new Map(); // This maps the offset of each bracket to that of its partner.
 
   constructor(text) {
-    const token = new RegExp(`${COMMENT_OR_STRING.source}|${REGEXP.source}|[\\w\\s]+|[^]`, "y");
     const blank = (part) => part.replace(/[^\n]/g, " ");
-    const open = [];
-    for (let at = 0; at < text.length; at = this.code.length) {
-      const [part] = matchAt(token, text, at);
-      if (part.startsWith("//")) this.comments.push({ text: part, offset: at });
-      if (/^\/[/*]/.test(part)) this.code += blank(part);
-      else this.code += /^(["'/].|`)/.test(part) ? `"${blank(part.slice(1))}` : part;
-      if ("([{".includes(part)) open.push(at);
-      const start = ")]}".includes(part) ? open.pop() : undefined;
-      if (start !== undefined) this.partners.set(start, at).set(at, start);
-      if (part === "`" || (part === "}" && text[start - 1] === "$")) {
-        this.code += blank(matchAt(TEMPLATE_TEXT, text, at + 1)?.[0] ?? "");
+    for (const { value, offset, source } of tokensOf(text)) {
+      if (source.startsWith("//")) this.comments.push({ text: source, offset });
+      if (value === undefined) this.code += blank(source);
+      else if (!LITERAL.test(source)) this.code += source;
+      else {
+        // The braces around the expressions of a template remain.
+        const end = value === "(" || value === "," ? "{" : "";
+        const inside = source.slice(1, source.length - end.length);
+        this.code += (source[0] === "}" ? "}" : '"') + blank(inside) + end;
       }
+    }
+    const open = [];
+    for (const { 0: bracket, index } of this.code.matchAll(/[()[\]{}]/g)) {
+      if ("([{".includes(bracket)) open.push(index);
+      else if (open.length > 0) this.partners.set(open.at(-1), index).set(index, open.pop());
     }
     this.lineStarts = [0, ...Array.from(text.matchAll(/\n/g), ({ index }) => index + 1)];
   }

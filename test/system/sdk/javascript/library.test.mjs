@@ -452,3 +452,17 @@ test("a traceback has the causes of an error, and not the request that it carrie
   assert.match(traceback, /^Error: outer\n +at .*caused by Error: inner\n.*code: 'EPIPE'$/s);
   assert.doesNotMatch(traceback, /s3cret/);
 });
+
+test("a bracket in a literal or a comment does not hide the function around it", async () => {
+  const { Script } = await import("../../../../src/sdk/js/ovid-library/taint.mjs");
+  for (const statement of [
+    "switch (true) { case /[(]/.test(a): }",
+    "a++; /[{]/.test(a);",
+    "a = [/[(]/, a / 2, '{', (a) / 2]; // (\n",
+    "a = `(${`[${{ a }.a}`}{${a}`; /* { */",
+  ]) {
+    const text = `function log(a) { ${statement} }`;
+    const script = new Script(text);
+    assert.equal(script.after(script.functionNamed("log").body), text.length, statement);
+  }
+});
