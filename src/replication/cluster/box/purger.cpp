@@ -84,8 +84,8 @@ void Purger::settle() {
   obstacle_.clear();
   for (auto& [group, goal] : goals_)
     if (Replica* replica = replicas_.find(group))
-      if (std::string lack = pursue(group, *replica, goal); obstacle_.empty())
-        obstacle_ = std::move(lack);
+      if (const base::Error lack = pursue(group, *replica, goal); lack && obstacle_.empty())
+        obstacle_ = lack.text();
   if (obstacle_.empty() || box_.now() >= settle_until_) state_ = State::Snapshotting;
 }
 
@@ -100,13 +100,13 @@ bool Purger::has_caught_up(const Applier& applier, const Goal& goal) const {
           own->second.attempt >= goal.attempt);
 }
 
-std::string Purger::pursue(GroupId group, const Replica& replica, Goal& goal) {
+base::Error Purger::pursue(GroupId group, const Replica& replica, Goal& goal) {
   const std::string name = box_.latest.group_name(group);
   const Applier* applier = replica.applier();
   if (!applier || !has_caught_up(*applier, goal)) {
     router_.ensure_forwarder(group).acknowledge();
-    return leader_of(box_.up, group) ? "its replica of " + name + " is behind"
-                                     : "it reaches no leader of " + name;
+    return base::Error(leader_of(box_.up, group) ? "its replica of " + name + " is behind"
+                                                 : "it reaches no leader of " + name);
   }
   const auto& sessions = applier->machine().state().calls.sessions();
   if (!goal.results) {
@@ -114,7 +114,7 @@ std::string Purger::pursue(GroupId group, const Replica& replica, Goal& goal) {
     for (const auto& [caller, session] : sessions)
       goal.results->emplace(caller, ResultId(session.id, session.executed));
   }
-  std::string lack;
+  base::Error lack;
   for (const auto& [caller, session] : sessions) {
     const auto oldest =
         std::ranges::min_element(session.results, {}, [](const auto& each) { return each.first; });
@@ -122,8 +122,9 @@ std::string Purger::pursue(GroupId group, const Replica& replica, Goal& goal) {
         ResultId(session.id, oldest->first) > (*goal.results)[caller])
       continue;
     ask_for_release(group, caller);
-    lack = fmt::format("{} keeps its last replies to box {}, which has not acknowledged them", name,
-                       box_.latest.box_name(caller));
+    lack = base::Error(
+        fmt::format("{} keeps its last replies to box {}, which has not acknowledged them", name,
+                    box_.latest.box_name(caller)));
   }
   return lack;
 }

@@ -14,6 +14,7 @@
 #include <string>
 #include <utility>
 
+#include "core/base/error.hpp"
 #include "replication/cluster/box/free_space.hpp"
 #include "replication/cluster/box/replicas.hpp"
 #include "replication/cluster/box/router.hpp"
@@ -55,7 +56,7 @@ class Purger {
   void begin(bool is_requested);
   void settle();
   /// Returns what the replica still lacks, and asks for it.
-  std::string pursue(GroupId group, const Replica& replica, Goal& goal);
+  base::Error pursue(GroupId group, const Replica& replica, Goal& goal);
   bool has_caught_up(const Applier& applier, const Goal& goal) const;
   void ask_for_release(GroupId group, BoxNumber caller);
   bool is_removed(BoxNumber box) const;
