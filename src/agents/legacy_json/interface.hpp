@@ -2,7 +2,7 @@
 
 // Everything that the rest of Ovid may use of the support for JSON configurations. That support is
 // frozen: it keeps existing files and their data working, and gains no features. This is the only
-// header under compat/ that other folders may include.
+// header of legacy_json that other directories may include.
 
 #include <cstddef>
 #include <cstdint>
