@@ -26,7 +26,11 @@ namespace {
 struct Serve {
   const Surroundings& around;
 
-  int operator()(const Answer& answer) const { return configuration_status(give(answer)); }
+  int operator()(const Answer& answer) const {
+    const int status = give(answer);
+    const workers::WorkerLoader* loader = workers::worker_loader(around.kinds);
+    return loader && loader->transient_failure() ? status : configuration_status(status);
+  }
   int operator()(const NodeOptions& options) const {
     return options.box.file.empty() ? run_lab_node(options) : run_box(options);
   }

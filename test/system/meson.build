@@ -72,6 +72,8 @@ rows = [
     regular + long + {'timeout': 3600, 'is_parallel': false}],
 
   ['workers', ['programs'], plain, regular, ['Boxes', 'Commands']],
+  ['workers', ['programs slow starts'], plain, regular + {'depends': [ovid, wrong_date],
+    'env': ovid_env + {'OVID_WRONG_DATE': wrong_date.full_path()}}, 'SlowStarts'],
   ['workers', ['programs shops'], plain, regular, 'Shops'],
 
   ['verify', ['simulation'], plain, holding + nightly],

@@ -16,6 +16,7 @@
 #include "replication/config/registry.hpp"
 #include "runtime/workers/supervision/handler_worker.hpp"
 #include "runtime/workers/supervision/task_worker.hpp"
+#include "runtime/workers/worker_application.hpp"
 #include "runtime/workers/worker_process.hpp"
 
 namespace ovid::workers {
@@ -62,8 +63,12 @@ std::shared_ptr<HandlerWorker> BoxWorkers::handler_worker(const Key& key) {
       setup_of(kind, WorkerProcess::Role::Handlers, log, exits_));
   HandlerWorker::Parts parts{
       net::now,
-      [this, setup](base::Time now) {
-        return std::make_unique<WorkerProcess>(*setup, &epoll_, now);
+      [this, key, setup](base::Time now) {
+        const Restarts& restarts = handlers_.at(key)->restarts();
+        const base::Duration timeout = is_booting_ && !restarts.has_started()
+                                           ? kWorkerStartTimeout
+                                           : restarts.start_timeout(setup->program.start_timeout);
+        return std::make_unique<WorkerProcess>(*setup, &epoll_, now, timeout);
       },
       log,
       [setup](const Restarts& restarts) { return unavailability_text(restarts, setup->program); }};
@@ -123,6 +128,7 @@ std::unique_ptr<cluster::Relay> BoxWorkers::make_relay(cluster::Relay::Parts box
 }
 
 void BoxWorkers::follow(const cluster::Spec& spec, const std::string& box) {
+  if (WorkerLoader* loader = worker_loader(kinds_)) loader->begin_serving();
   std::set<Key> wanted;
   for (const auto& [name, agent] : spec.agents) {
     if (agent.logging != cluster::Logging::Keyed || std::ranges::count(agent.boxes, box) == 0)

@@ -42,7 +42,8 @@ class BoxWorkers final : public net::Source {
   cluster::FindKind with_handler_workers(cluster::FindKind find);
   /// For cluster::Settings::make_relay.
   std::unique_ptr<cluster::Relay> make_relay(cluster::Relay::Parts box);
-  /// Starts the workers that this box needs, and ends those that nothing uses any more.
+  /// Starts the workers that this box needs, and ends those that nothing uses any more. From
+  /// the first call on, the box counts as serving.
   void follow(const cluster::Spec& spec, const std::string& box);
   /// The meters learn of handlers that exceed their deadlines.
   void report_to(FindMeter find) { find_meter_ = std::move(find); }

@@ -39,6 +39,11 @@ constexpr std::size_t kDecidedDrawsMax = 4096;
 /// A box stands still while it loads a program, so it spends at most this share on failing loads.
 constexpr int kFailingLoadsShare = 20;
 
+/// See Lifecycle::Ending::is_transient.
+struct TransientFailure : base::CannotStart {
+  using CannotStart::CannotStart;
+};
+
 std::string worker_trouble(const std::string& name, const std::string& predicate) {
   return fmt::format("the program {} {}", name, predicate);
 }
@@ -79,9 +84,10 @@ std::string failed_start_text(const std::string& name, const entities::WorkerPro
 
 /// Runs the program until it has greeted, and returns that process. Throws base::CannotStart.
 std::unique_ptr<WorkerProcess> first_worker(const std::string& name,
-                                            const WorkerProcess::Setup& setup) {
+                                            const WorkerProcess::Setup& setup,
+                                            base::Duration timeout) {
   for (std::uint32_t starts = 1;; ++starts) {
-    auto process = std::make_unique<WorkerProcess>(setup, nullptr, net::now());
+    auto process = std::make_unique<WorkerProcess>(setup, nullptr, net::now(), timeout);
     const Lifecycle& lifecycle = process->lifecycle();
     while (!lifecycle.has_greeted() && !lifecycle.ending()) {
       const base::Time now = net::now();
@@ -89,10 +95,13 @@ std::unique_ptr<WorkerProcess> first_worker(const std::string& name,
       process->work(net::now());
     }
     if (lifecycle.has_greeted()) return process;
-    const auto& [cause, why] = *lifecycle.ending();
-    if (!(cause == Lifecycle::Cause::Interruption && starts < kInterruptedStartsMax) &&
-        !(cause == Lifecycle::Cause::Crash && starts < kCrashedFirstStartsMax))
-      throw base::CannotStart(failed_start_text(name, setup.program, why));
+    const auto& [cause, why, is_transient] = *lifecycle.ending();
+    if ((cause == Lifecycle::Cause::Interruption && starts < kInterruptedStartsMax) ||
+        (cause == Lifecycle::Cause::Crash && starts < kCrashedFirstStartsMax))
+      continue;
+    const std::string text = failed_start_text(name, setup.program, why);
+    if (is_transient) throw TransientFailure(text);
+    throw base::CannotStart(text);
   }
 }
 
@@ -174,13 +183,13 @@ struct WorkerApplication::OwnChild {
 };
 
 WorkerApplication::WorkerApplication(std::string name, entities::WorkerProgram program,
-                                     bool is_tested)
+                                     bool is_tested, base::Duration start_timeout)
     : name_(std::move(name)), program_(std::move(program)) {
   const WorkerProcess::Setup setup{.program = program_,
                                    .role = WorkerProcess::Role::Handlers,
                                    .log = [](base::Severity, std::string_view) {},
                                    .wants_constants = is_tested};
-  const std::unique_ptr<WorkerProcess> process = first_worker(name_, setup);
+  const std::unique_ptr<WorkerProcess> process = first_worker(name_, setup, start_timeout);
   hello_ = process->hello();
   code_version_ = process->code().version;
   code_hash_ = process->code().hash;
@@ -350,15 +359,19 @@ const app::AgentKind& WorkerLoader::load(const std::string& type) {
   const bool is_outside = *std::filesystem::path(name).lexically_normal().begin() == "..";
   const auto& directory = is_outside ? code_.service_directory() : code_.directory();
   try {
+    const entities::WorkerProgram program{
+        worker_command_for(name, (directory / name).lexically_normal())};
     const auto code = std::make_shared<WorkerApplication>(
-        name,
-        entities::WorkerProgram{worker_command_for(name, (directory / name).lexically_normal())},
-        is_simulating_);
+        name, program, is_simulating_, is_serving_ ? program.start_timeout : kWorkerStartTimeout);
     app::AgentKind kind = entities::kind_of(type, code, code->code_version(), code->code_hash());
     extend(kind, code);
     programs_[type] = code;
     return loaded_.emplace(type, std::move(kind)).first->second;
   } catch (const std::runtime_error& error) {
+    // A system error means that no process or descriptor was left.
+    if (dynamic_cast<const TransientFailure*>(&error) ||
+        dynamic_cast<const std::system_error*>(&error))
+      transient_failure_ = error.what();
     failures_[type] = {error.what(), began + (net::now() - began) * kFailingLoadsShare};
     throw base::CannotStart(error.what());
   }
@@ -390,8 +403,12 @@ std::vector<base::Finding> WorkerLoader::warnings() const {
   return found;
 }
 
+WorkerLoader* worker_loader(const app::AgentKinds& kinds) {
+  return dynamic_cast<WorkerLoader*>(app::loader_of(kinds, kWorkerPrefix));
+}
+
 std::vector<base::Finding> program_warnings(const app::AgentKinds& kinds) {
-  const auto* loader = dynamic_cast<const WorkerLoader*>(app::loader_of(kinds, kWorkerPrefix));
+  const WorkerLoader* loader = worker_loader(kinds);
   return loader ? loader->warnings() : std::vector<base::Finding>{};
 }
 

@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -20,6 +21,7 @@
 #include "core/base/finding.hpp"
 #include "platform/os/releases.hpp"
 #include "replication/config/kind_loader.hpp"
+#include "runtime/workers/supervision/lifecycle.hpp"
 
 namespace ovid::workers {
 
@@ -44,7 +46,8 @@ class WorkerApplication final : public entities::Application {
 
   /// Runs the program once, for its description. `name` is what messages call it. The
   /// schema has the constants of the code only for a test. Throws base::CannotStart.
-  WorkerApplication(std::string name, entities::WorkerProgram program, bool is_tested = true);
+  WorkerApplication(std::string name, entities::WorkerProgram program, bool is_tested = true,
+                    base::Duration start_timeout = kWorkerStartTimeout);
   WorkerApplication(const WorkerApplication&) = delete;
   WorkerApplication& operator=(const WorkerApplication&) = delete;
   ~WorkerApplication() override;
@@ -112,6 +115,10 @@ class WorkerLoader : public app::KindLoader {
   void begin_simulation() override { is_simulating_ = true; }
   const app::AgentKind& load(const std::string& type) override;
   app::ProgramFiles files_of(const std::string& type) const override;
+  /// Later loads get only WorkerProgram::start_timeout, because a box stands still during each.
+  void begin_serving() { is_serving_ = true; }
+  /// Returns why a load has failed, if one has failed for a reason that a restart may repair.
+  const std::optional<std::string>& transient_failure() const { return transient_failure_; }
   /// See program_warnings().
   std::vector<base::Finding> warnings() const;
 
@@ -128,10 +135,15 @@ class WorkerLoader : public app::KindLoader {
 
   app::HeldCode code_;
   bool is_simulating_ = false;
+  bool is_serving_ = false;
   std::map<std::string, app::AgentKind> loaded_;
   std::map<std::string, std::shared_ptr<WorkerApplication>> programs_;  // of the loaded kinds
   std::map<std::string, Failure> failures_;
+  std::optional<std::string> transient_failure_;
 };
+
+/// Returns null if the program has no "worker:" types.
+WorkerLoader* worker_loader(const app::AgentKinds& kinds);
 
 /// Returns a warning for each loaded program that is older than its source. In a test, it also
 /// warns of the checks that a program has made but not listed.

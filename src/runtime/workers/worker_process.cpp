@@ -38,7 +38,6 @@ constexpr std::size_t kWorkerOutputLineBytesMax = std::size_t{64} << 10;
 constexpr std::size_t kWorkerReadBytes = std::size_t{16} << 10;
 constexpr std::size_t kWorkerFirstOutputBytesMax = 1500;
 constexpr std::size_t kTracebackBytesMax = std::size_t{64} << 10;
-constexpr std::chrono::seconds kTaskWorkerStartTimeout{60};
 constexpr std::chrono::milliseconds kWorkerWriteRetryInterval{1};
 /// A process that the worker has forked may keep the socket open, and so hide the worker's exit.
 constexpr std::chrono::seconds kWorkerExitCheckInterval{1};
@@ -63,9 +62,9 @@ void volunteer_for_oom_kill() {
 
 }  // namespace
 
-WorkerProcess::WorkerProcess(const Setup& setup, net::Epoll* epoll, base::Time now)
-    : Process(now,
-              setup.role == Role::Tasks ? kTaskWorkerStartTimeout : setup.program.start_timeout),
+WorkerProcess::WorkerProcess(const Setup& setup, net::Epoll* epoll, base::Time now,
+                             base::Duration start_timeout)
+    : Process(now, start_timeout),
       setup_(setup),
       replies_(kWorkerReplyBytesMax),
       printed_(kWorkerOutputLineBytesMax) {
@@ -285,7 +284,7 @@ void WorkerProcess::work(base::Time now) {
 void WorkerProcess::check_exit(base::Time now) {
   if (setup_.role == Role::Handlers && lifecycle().is_open() && !open_.empty() &&
       child_->is_stopped())
-    kill({Lifecycle::Cause::Interruption, "was stopped by a signal"});
+    kill({Lifecycle::Cause::Interruption, "was stopped by a signal", true});
   const auto exit = child_->wait_for({});
   // A process that the kernel has killed may take a while to go, so the older count is compared.
   if (!exit && lifecycle().is_open()) oom_kills_ = {oom_kills_[1], oom_kills()};
@@ -313,12 +312,13 @@ void WorkerProcess::check_exit(base::Time now) {
 Lifecycle::Ending WorkerProcess::ending_of(const app::ChildProcess::Exit& exit) const {
   constexpr std::array kInterruptions{SIGKILL, SIGTERM, SIGINT, SIGHUP};
   if (exit.signal == SIGKILL && oom_kills() > oom_kills_[0])
-    return {Lifecycle::Cause::Crash, fmt::format("has run out of memory ({})", exit.text)};
+    return {Lifecycle::Cause::Crash, fmt::format("has run out of memory ({})", exit.text), true};
   const bool is_silent = !lifecycle().has_greeted() && setup_.role == Role::Handlers;
   return {std::ranges::count(kInterruptions, exit.signal) > 0 ? Lifecycle::Cause::Interruption
                                                               : Lifecycle::Cause::Crash,
           fmt::format("has ended ({}){}", exit.text,
-                      is_silent ? " without answering `hello` of the worker protocol" : "")};
+                      is_silent ? " without answering `hello` of the worker protocol" : ""),
+          exit.signal != 0};
 }
 
 bool WorkerProcess::wait(base::Duration timeout) {

@@ -56,7 +56,8 @@ class WorkerProcess final : public HandlerProcess, public TaskProcess {
 
   /// Borrows `setup`; `epoll` may be null. Throws std::runtime_error if the process cannot be
   /// created.
-  WorkerProcess(const Setup& setup, net::Epoll* epoll, base::Time now);
+  WorkerProcess(const Setup& setup, net::Epoll* epoll, base::Time now,
+                base::Duration start_timeout = kWorkerStartTimeout);
   ~WorkerProcess() override;
 
   /// Adds an id to the request. Only work() and wait() call `on_reply`, and at most once.

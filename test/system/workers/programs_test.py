@@ -261,6 +261,112 @@ class Boxes(unittest.TestCase):
                       result.stderr)
 
 
+# Each start runs the next statement of the file that is named after the worker's role.
+PLANNED_START = '''
+def take(seconds):
+    with open("skipped-seconds", "a") as skipped:
+        skipped.write("." * seconds)
+    os.write(1, (b"." * 49999 + b"\\n") * 5)  # The box needs several turns to read this.
+
+
+def answer(request):
+    if request["type"] == "hello" and (path := pathlib.Path(request["role"])).exists():
+        first, _, rest = path.read_text().partition("\\n")
+        path.write_text(rest)
+        exec(first)
+'''
+TIMED_OUT = "has not started within {} s"
+
+
+@unittest.skipUnless(support.has_feature("http"), "this build has no HTTP gateway")
+class SlowStarts(unittest.TestCase):
+    """Programs that start slowly advance the clock of their box, instead of sleeping."""
+
+    def setUp(self):
+        self.service = self.enterContext(Program()).install("def answer(request):\n", PLANNED_START)
+        self.service.environment.update(LD_PRELOAD=os.environ["OVID_WRONG_DATE"], OVID_SYSEXITS="1",
+                                        ASAN_OPTIONS="verify_asan_link_order=0")
+
+    def plan(self, *statements, role="handlers"):
+        """Each of the next starts of a worker runs one of these statements."""
+        (self.service.directory / role).write_text("\n".join(statements))
+
+    def assert_exits(self, status, text, box="a"):
+        result = self.service.run("run", self.service.file, box)
+        self.assertEqual(result.returncode, status, result.stderr[-2000:])
+        self.assertIn(text, result.stderr)
+
+    def start_without_the_program(self):
+        """Moves the settings with the program to new.toml."""
+        service, settings = self.service, self.service.settings()
+        service.configure({**settings, "agents": {"kv": settings["agents"]["kv"]}, "gateways": {}})
+        service.configure(settings, "new.toml")
+        service.start_all()
+
+    def test_a_starting_box_waits_for_the_description_and_for_each_worker(self):
+        for role, starts in ("handlers", 2), ("tasks", 1):
+            self.plan(*["take(30)"] * starts, role=role)
+            self.service.start_all()
+            self.assertEqual(run("1 + 1"), (200, 2))
+            self.service.stop("a")
+        self.assertNotIn("has not started", self.service.log("a"))
+
+    def test_a_worker_that_exceeds_its_time_is_started_again(self):
+        for role, statements in ("handlers", ["", "take(61)"]), ("tasks", ["take(61)"]):
+            self.plan(*statements, role=role)
+            self.service.start_all()
+            self.service.await_log(f"{role[:-1]} worker: {TIMED_OUT.format(60)}")
+            self.service.stop("a")
+
+    def test_only_a_broken_program_is_an_error_of_configuration(self):
+        for statement, status, text in [
+                ("take(61)", 1, TIMED_OUT.format(60)),
+                ("os.kill(os.getpid(), 9)", 1, "signal 9"),
+                ("os.kill(os.getpid(), 14)", 1, "signal 14"),
+                ("os._exit(3)", 78, "exit status 3"),
+                ("global PROTOCOL; PROTOCOL = 0", 78, "speaks protocol 0")]:
+            with self.subTest(statement):
+                self.plan(*[statement] * 10)
+                self.assert_exits(status, text)
+
+    def test_a_starting_box_waits_for_a_program_that_its_file_lacks(self):
+        service = self.service
+        self.start_without_the_program()
+        service.check("apply", "new.toml", "--yes")
+        service.stop("a")
+        self.plan("take(61)")
+        self.assert_exits(1, "worker:probe")
+        self.plan("take(30)")
+        service.start_all()
+        self.assertEqual(run("1 + 1"), (200, 2))
+
+    def test_a_timeout_does_not_make_the_applied_file_invalid(self):
+        """A box that its own file lacks reads the applied file of its neighbor."""
+        self.start_without_the_program()
+        self.service.check("apply", "new.toml", "--yes")
+        self.service.stop("a")
+        self.plan("take(61)")
+        self.assert_exits(1, TIMED_OUT.format(60), box="b")
+
+    def test_a_serving_box_waits_less_than_a_command(self):
+        self.start_without_the_program()
+        self.plan("", "take(11)")
+        result = self.service.run("apply", "new.toml", "--yes")
+        self.assertIn("has no type worker:probe", result.stdout + result.stderr)
+        self.plan("take(30)")
+        self.service.check("check", "new.toml")
+
+    def test_calls_wait_less_for_a_restart_and_later_attempts_get_more_time(self):
+        self.service.start_all()
+        worker = run("os.getpid()")[1]
+        self.plan("take(11)", "take(21)", "take(30)")
+        os.kill(worker, signal.SIGKILL)
+        for text in TIMED_OUT.format(10), TIMED_OUT.format(20), "handler worker: has started":
+            self.service.await_log(text)
+        self.assertNotIn(TIMED_OUT.format(40), self.service.log("a"))
+        wait_until(lambda: run("1 + 1") == (200, 2), "a reply")
+
+
 class Commands(unittest.TestCase):
     def setUp(self):
         self.service = self.enterContext(Program())

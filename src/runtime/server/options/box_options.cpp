@@ -13,6 +13,7 @@
 #include <fmt/ranges.h>
 
 #include "agents/legacy_json/interface.hpp"
+#include "core/base/cannot_start.hpp"
 #include "core/base/numbers.hpp"
 #include "platform/os/environment.hpp"
 #include "platform/os/files.hpp"
@@ -23,6 +24,7 @@
 #include "replication/config/registry.hpp"
 #include "runtime/server/node/box_directory.hpp"
 #include "runtime/server/options/configuration_file.hpp"
+#include "runtime/workers/worker_application.hpp"
 
 namespace ovid::app {
 namespace {
@@ -94,6 +96,8 @@ void replace_outdated_file(config::Configuration& service, const RawBox& raw,
   std::string text;
   if (!read_file(newest_applied_file(directory), text).empty()) return;
   ParsedFile file = parse_service(text, kinds);
+  if (const auto* loader = workers::worker_loader(kinds); loader && loader->transient_failure())
+    throw base::CannotStart(*loader->transient_failure());
   auto* applied = std::get_if<config::Configuration>(&file);
   if (!applied || applied->name != service.name || !find_box(*applied, raw.box)) return;
   // The process already has the variables of the given file.

@@ -44,7 +44,8 @@ void Lifecycle::tick(base::Time now) {
   if (!starting) return kill({Cause::Rejection, "has closed its socket"});
   kill({Cause::Rejection,
         fmt::format("has not started within {} s: it does not answer `hello` on descriptor 3",
-                    starting->timeout / std::chrono::seconds(1))});
+                    starting->timeout / std::chrono::seconds(1)),
+        true});
 }
 
 base::Time Lifecycle::deadline() const {

@@ -13,6 +13,7 @@
 // A process passes through these states in this order, and may skip any between the first and the
 // last.
 
+#include <chrono>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -21,6 +22,9 @@
 #include "ovid/base/time.hpp"
 
 namespace ovid::workers {
+
+/// The time for a worker's start, unless that keeps the clients of a serving box waiting.
+inline constexpr std::chrono::seconds kWorkerStartTimeout{60};
 
 class Lifecycle {
  public:
@@ -33,6 +37,8 @@ class Lifecycle {
   struct Ending {
     Cause cause = Cause::Rejection;
     std::string why{};  ///< completes a sentence about the worker
+    /// After a timeout of its start or a signal, the same program may well start the next time.
+    bool is_transient = false;
 
     bool operator==(const Ending&) const = default;
   };

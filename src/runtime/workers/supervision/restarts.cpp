@@ -17,7 +17,7 @@ constexpr std::chrono::seconds kStableWorkerAge{10};
 void Restarts::follow(const Lifecycle& process, base::Time now) {
   if (process.has_greeted()) {
     has_started_ = true;
-    interrupted_starts_ = 0;
+    interrupted_starts_ = failed_starts_ = 0;
     if (!std::exchange(obstacle_, {}).why.empty()) log_(base::Severity::Info, "has started");
     if (now >= process.started() + kStableWorkerAge) failures_ = 0;
   }
@@ -29,7 +29,12 @@ void Restarts::follow(const Lifecycle& process, base::Time now) {
   schedule(*ending, can_start, now);
 }
 
+base::Duration Restarts::start_timeout(base::Duration first) const {
+  return base::backoff(failed_starts_ + 1, first, kWorkerStartTimeout);
+}
+
 void Restarts::schedule(const Lifecycle::Ending& ending, bool can_start, base::Time now) {
+  if (!can_start) ++failed_starts_;
   due_ = now + base::backoff(++failures_, kFirstWorkerRestartDelay,
                              can_start ? kCrashedWorkerRestartDelayMax : delay_max_);
   if (can_start)

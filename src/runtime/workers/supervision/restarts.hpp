@@ -37,6 +37,9 @@ class Restarts {
   bool has_started() const { return has_started_; }
   /// Returns why the latest process could not start, as the rest of a sentence; or nothing.
   const std::string& obstacle() const { return obstacle_.why; }
+  /// Returns the time for the next start in a serving box. It doubles with each start that fails,
+  /// because requests no longer wait once there is an obstacle.
+  base::Duration start_timeout(base::Duration first) const;
   /// Returns whether the obstacle is that the program has changed.
   bool has_found_other_code() const { return obstacle_.cause == Lifecycle::Cause::OtherCode; }
 
@@ -48,6 +51,7 @@ class Restarts {
   base::Time due_{};
   std::uint32_t failures_ = 0;            // of processes that have not lived long
   std::uint32_t interrupted_starts_ = 0;  // in a row
+  std::uint32_t failed_starts_ = 0;       // since the obstacle arose
   bool has_started_ = false;
   Lifecycle::Ending obstacle_;
 };
