@@ -303,10 +303,10 @@ void LinkManager::frames(base::Time now, const Frames& frames) {
 }
 
 bool LinkManager::accepts_greeting(base::NodeId from, const std::optional<wire::Terms>& terms) {
-  const std::string conflict = conflict_between(*config_.terms, terms);
-  if (conflict.empty()) return !terms || greeting_filter_(from, *terms);
+  const base::Error conflict = conflict_between(*config_.terms, terms);
+  if (!conflict) return !terms || greeting_filter_(from, *terms);
   if (!config_.dynamic) return true;  // The peer's link reports the conflict.
-  shared_.drops.count(from, DropReason::OtherGrid, "a greeting: " + conflict);
+  shared_.drops.count(from, DropReason::OtherGrid, "a greeting: " + conflict.text());
   return false;
 }
 

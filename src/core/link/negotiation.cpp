@@ -4,9 +4,9 @@
 
 namespace ovid::link {
 
-std::string conflict_between(const wire::Terms& own, const std::optional<wire::Terms>& peer) {
+base::Error conflict_between(const wire::Terms& own, const std::optional<wire::Terms>& peer) {
   if (own.address.empty() != (!peer || peer->address.empty()))
-    return "only one of the two nodes has seeds";
+    return base::Error("only one of the two nodes has seeds");
   return wire::conflict_of_limits(
       own.message_bytes_max, peer ? peer->message_bytes_max : wire::kUnannouncedMessageBytesMax);
 }
@@ -15,7 +15,7 @@ bool Negotiation::greeted(const wire::Envelope& envelope, const std::optional<wi
   if (greeter_.incarnation != envelope.from_incarnation) greeter_ = {envelope.from_incarnation};
   greeter_.reads_terms = terms || (envelope.silent & wire::kTermsMark) != 0;
   if (greeter_.reads_terms && !terms) return true;
-  greeter_.conflict = conflict_between(*own_.terms, terms);
+  greeter_.conflict = conflict_between(*own_.terms, terms).text_or_empty();
   greeter_.silence.reset();
   if (terms && greeter_.conflict.empty()) greeter_.silence = terms->silence;
   return greeter_.conflict.empty();

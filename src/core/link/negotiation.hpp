@@ -13,6 +13,7 @@
 #include <optional>
 #include <string>
 
+#include "core/base/error.hpp"
 #include "core/link/config.hpp"
 #include "core/wire/envelope.hpp"
 #include "core/wire/terms.hpp"
@@ -21,8 +22,8 @@
 
 namespace ovid::link {
 
-/// Returns why a node with `own` cannot have a session with a peer, or an empty string if it can.
-std::string conflict_between(const wire::Terms& own, const std::optional<wire::Terms>& peer);
+/// Returns why a node with `own` cannot have a session with a peer, if it cannot.
+base::Error conflict_between(const wire::Terms& own, const std::optional<wire::Terms>& peer);
 
 /// A link owns one if its node has Config::terms.
 class Negotiation {

@@ -38,9 +38,9 @@ std::optional<Ids> ids_in(std::string_view hex) {
 
 }  // namespace
 
-std::string conflict_of_limits(std::uint64_t own, std::uint64_t peer) {
+base::Error conflict_of_limits(std::uint64_t own, std::uint64_t peer) {
   if (own == peer) return {};
-  return fmt::format("its message_bytes_max is {}, but this node's is {}", peer, own);
+  return base::Error(fmt::format("its message_bytes_max is {}, but this node's is {}", peer, own));
 }
 
 std::string encode(const Terms& terms) {

@@ -14,6 +14,7 @@
 #include <string>
 #include <string_view>
 
+#include "core/base/error.hpp"
 #include "ovid/base/ids.hpp"
 
 namespace ovid::wire {
@@ -34,8 +35,8 @@ struct Terms {
   bool operator==(const Terms&) const = default;
 };
 
-/// Returns why nodes with these values of `message_bytes_max` cannot connect, or an empty string.
-std::string conflict_of_limits(std::uint64_t own, std::uint64_t peer);
+/// Returns why nodes with these values of `message_bytes_max` cannot connect, if they cannot.
+base::Error conflict_of_limits(std::uint64_t own, std::uint64_t peer);
 
 /// Returns the contents of the record.
 std::string encode(const Terms& terms);

@@ -48,10 +48,11 @@ std::pair<std::string, std::string> sort_key(const std::string& address) {
   return {padded, address};
 }
 
-/// Returns why two nodes cannot be in one mesh, or an empty string if they can.
-std::string conflict_between(const View& own, const View& other) {
+/// Returns why two nodes cannot be in one mesh, if they cannot.
+base::Error conflict_between(const View& own, const View& other) {
   if (other.grid != own.grid)
-    return fmt::format("its grid is \"{}\", but this node's is \"{}\"", other.grid, own.grid);
+    return base::Error(
+        fmt::format("its grid is \"{}\", but this node's is \"{}\"", other.grid, own.grid));
   return wire::conflict_of_limits(own.message_bytes_max, other.message_bytes_max);
 }
 
@@ -147,9 +148,9 @@ void Membership::request_failed(const std::string& address, std::string_view err
 
 void Membership::merge(base::Time now, const View& other) {
   const View& self = config_.self;
-  if (const std::string conflict = conflict_between(self, other); !conflict.empty())
+  if (const base::Error conflict = conflict_between(self, other))
     return turn_.warnings.push_back(
-        fmt::format("node {} at {} is no member: {}", other.id, other.address, conflict));
+        fmt::format("node {} at {} is no member: {}", other.id, other.address, conflict.text()));
   if (other.id == self.id) return resolve_id_conflict(other);
   const auto rival = other.up.find(self.id);
   if (rival != other.up.end() && rival->second != self.address) {
