@@ -23,7 +23,7 @@ namespace mesh = ovid::mesh;
 void ventilate(mesh::Node& node) {
   std::deque<int> waiting;
   for (int job = 1; job <= 100; ++job) waiting.push_back(job);
-  std::map<int, int> running;  // This maps a worker to its job.
+  std::map<int, int> running;  // The job of each worker.
   long sum = 0;
   while (!waiting.empty() || !running.empty()) {
     const mesh::Event event = node.receive();

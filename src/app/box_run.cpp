@@ -58,7 +58,7 @@ int json_box(NodeOptions& options, NodeProcess& process) {
 struct ServiceProcess {
   std::optional<TerminalThread> terminal;
   GridKnowledge known{};
-  ServiceBox::State state{};  ///< This was the box's state when its last node ended.
+  ServiceBox::State state{};  ///< The box's state when its last node ended.
 };
 
 void assume_id(NodeOptions& options, NodeProcess& process, const GridKnowledge& known) {

@@ -99,7 +99,7 @@ void measure_overload(const Choice& choice, Table& table) {
   Row recovery{"overload, recovery", "ovid", 3, 0, "s", {}};
   for (int round = 0; round < choice.rounds; ++round) {
     const ServiceGrid grid(choice, {.application = "python:worker", .code = code.path()});
-    best_rate(grid, Clock::duration(choice.seconds) / 2);  // This is the warm-up.
+    best_rate(grid, Clock::duration(choice.seconds) / 2);  // The warm-up.
     const double rate = best.samples.emplace_back(best_rate(grid, choice.seconds));
     recovery.samples.push_back(recovery_time(grid, kRecoveryLoad * rate).count());
     OpenLoop load(grid.ports(), work_call);

@@ -11,7 +11,7 @@ from typing import Collection, Dict, Iterator, List, Tuple
 import findings
 
 ROOT = "src/sdk/python"
-# These are the subpackages and the modules beside them.
+# The subpackages and the modules beside them.
 ORDER = ("_native", "_public_modules", "_base", "_values", "_entities", "_workflows",
          "_applications", "_clients", "_checks", "_agents", "_testing", "_api", "_mesh", "mesh",
          "__init__", "_worker", "_command", "_pytest", "__main__")

@@ -122,9 +122,9 @@ class SlotReader {
 
   bool is_packed_;
   std::deque<Subtree> unread_;
-  std::deque<Subtree> deferred_;  // These pages have been yielded, but not their collections.
-  std::deque<std::pair<base::Bytes, Sequence>> collections_;  // They belong to one such page.
-  base::PieceStream elements_;                                // They belong to the latest header.
+  std::deque<Subtree> deferred_;  // The pages that were yielded without their collections.
+  std::deque<std::pair<base::Bytes, Sequence>> collections_;  // Those of one such page.
+  base::PieceStream elements_;                                // Those of the latest header.
 };
 
 }  // namespace

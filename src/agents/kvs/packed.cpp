@@ -75,7 +75,7 @@ class Members {
   }
 
  private:
-  using Member = std::pair<std::uint64_t, std::string_view>;  // It has the score and the name.
+  using Member = std::pair<std::uint64_t, std::string_view>;  // The score and the name.
 
   std::array<Member, kMembersMax> members_;
   std::size_t count_;

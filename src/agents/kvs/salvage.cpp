@@ -126,7 +126,7 @@ class DamagedKeyspace {
 
   Keyspace keys_;
   base::Rope texts_;                                        // of NumberedStore
-  std::set<std::pair<Database, std::string>> collections_;  // that the pages of keys list
+  std::set<std::pair<Database, std::string>> collections_;  // Those that key pages list.
   std::vector<std::pair<Place, Place>> gaps_;
   std::optional<std::uint64_t> count_;
   PieceFormat format_;

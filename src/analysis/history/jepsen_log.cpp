@@ -89,7 +89,7 @@ void read_jepsen_log(std::string_view text, JepsenEvents& jepsen) {
   const Edn nemesis = EdnReader("{:process :nemesis :type :info}").next();
   bool has_logged = false;
   bool has_bare = false;
-  bool in_analysis = false;  // which quotes logged events without their prefix
+  bool in_analysis = false;  // The analysis quotes logged events without their prefix.
   for (std::size_t number = 1; !text.empty(); ++number) {
     const std::string_view line = text.substr(0, text.find('\n'));
     std::size_t at = std::min(line.find_first_not_of(" \t:"), line.size());

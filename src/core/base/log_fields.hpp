@@ -13,7 +13,7 @@ namespace ovid::base {
 
 struct LogFields {
   std::string trace_id{};
-  std::string entity{};  ///< It has the form "Order/17", and is set if any other field is.
+  std::string entity{};  ///< A name like "Order/17"; set if any other field is.
   std::string task{};
   std::uint64_t attempt = 0;
 

@@ -67,7 +67,7 @@ class PieceStream {
   }
 
  private:
-  std::optional<Bytes> next_;  // It is the first source's latest piece.
+  std::optional<Bytes> next_;  // The first source's latest piece.
   std::list<Source> sources_;
   std::size_t bytes_ = 0;
 };

@@ -87,7 +87,7 @@ class Salvager {
   /// False if it has found no value.
   bool scan(std::string_view file, Position at) {
     const std::size_t before = numbers_.size();
-    bool in_first_transaction = true;  // which has the moved values
+    bool in_first_transaction = true;  // That transaction has the moved values.
     while (at.offset + kValueHeaderBytes <= file.size()) {
       const auto header = checksum_at(file, at.offset) == 0 ? std::nullopt : decode_value(file, at);
       if (!header) {

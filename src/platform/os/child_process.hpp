@@ -38,7 +38,7 @@ class ChildProcess {
   struct Exit {
     std::optional<int> status;  ///< nullopt: killed by a signal
     std::string text;           ///< "exit status 1", "killed by signal 9 (Killed)"
-    int signal = 0;             ///< that has killed it
+    int signal = 0;             ///< The signal that has killed it.
   };
 
   /// Forks and runs `body`, which may only prepare an exec if the caller has other threads. The

@@ -15,7 +15,7 @@ namespace ovid::app {
 struct ProgramFiles {
   /// A path is relative to the directory of the code, or absolute if the file is elsewhere.
   std::map<std::string, std::string> contents{};
-  std::set<std::string> packages{};  ///< It imports these, apart from its language's library.
+  std::set<std::string> packages{};  ///< Its imports, apart from its language's library.
   /// A package of the workspace has another place in a release than here. This has the absolute
   /// paths of its files, by their paths in `contents`.
   std::map<std::string, std::string> origins{};

@@ -108,10 +108,10 @@ class Gateways {
   net::Resolver resolver_;
   std::map<std::string, net::Resolution> resolved_;            // since the previous configure()
   std::map<std::string, config::Gateway> wanted_;              // by name
-  std::map<std::string, entities::ReplyCounts> http_replies_;  // These outlast a reopening.
+  std::map<std::string, entities::ReplyCounts> http_replies_;  // Counts that outlast a reopening.
   std::map<std::string, Running> running_;                     // by name
   std::map<std::string, std::string> closed_;  // names by error, from the latest configure()
-  std::list<Running> replaced_;  // These still answer the requests that they have accepted.
+  std::list<Running> replaced_;  // Old gateways that still answer their accepted requests.
 };
 
 }  // namespace ovid::gateways

@@ -20,11 +20,11 @@ struct Validity {
   /// Returns an empty string unless the period excludes `time`, or `warn_after` has passed.
   std::string warning(Time time) const;
 
-  std::string place;  ///< This is the file's path, and for an intermediate also its name.
+  std::string place;  ///< The file's path, and for an intermediate also its name.
   Time not_before = Time::min();
   Time not_after = Time::max();
   Time warn_after = Time::max();
-  bool has_purpose = true;  ///< This is false for a server's certificate that is only for clients.
+  bool has_purpose = true;  ///< False for a server's certificate that is only for clients.
 };
 
 std::string utc_text(Validity::Time time);
@@ -38,7 +38,7 @@ struct Certificate {
   std::string subject;
   std::string issuer;
   std::string public_key;
-  /// These are its DNS names and IP addresses, or its common name if it has none.
+  /// Its DNS names and IP addresses, or its common name if it has none.
   std::vector<std::string> names;
   Validity::Time not_before;
   Validity::Time not_after;

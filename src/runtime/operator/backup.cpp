@@ -45,7 +45,7 @@ class BackupRun : public std::enable_shared_from_this<BackupRun> {
     cluster::GroupId group = 0;
     std::string box{};
     rpc::BeginBackup::Reply image{};
-    cluster::SlotSet slots{};  // that go into the backup
+    cluster::SlotSet slots{};  // The slots that go into the backup.
   };
 
   /// Shards that are gaining slots come last, so that a slot which moves meanwhile is seen twice

@@ -124,7 +124,7 @@ struct Download {
   TransferId transfer{};
   cluster::GroupId group = 0;
   std::uint64_t index = 0;
-  cluster::SlotSet slots{};  ///< that the chunks are to claim
+  cluster::SlotSet slots{};  ///< The slots that the chunks are to claim.
   static auto fields(auto& self) {
     return std::tie(self.transfer, self.group, self.index, self.slots);
   }
@@ -240,7 +240,7 @@ struct Request {
   std::string service{};
   std::string box{};
   Command command{};
-  cluster::Levels levels{};  ///< that the sender supports
+  cluster::Levels levels{};  ///< The levels that the sender supports.
   static auto fields(auto& self) { return std::tie(self.service, self.box, self.command); }
   static auto added(auto& self) { return std::tie(self.levels); }
 };

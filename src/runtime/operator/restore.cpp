@@ -310,7 +310,7 @@ class RestoreRun : public std::enable_shared_from_this<RestoreRun> {
   }
 
   OperatorSession& session_;
-  RestoreOrder order_;  // It has the agents until the change has begun.
+  RestoreOrder order_;  // The agents, until the change has begun.
   const std::function<void(bool)> done_;
   std::uint64_t bytes_ = 0;
   rpc::Restore request_;
@@ -319,7 +319,7 @@ class RestoreRun : public std::enable_shared_from_this<RestoreRun> {
   bool has_requested_ = false;
   std::string coordinator_;
   std::map<std::string, Upload> uploads_;     // by founder
-  std::set<std::string> supplied_;            // These boxes have had a complete upload.
+  std::set<std::string> supplied_;            // The boxes that have had a complete upload.
   std::map<std::string, bool> is_reachable_;  // It stays true once the box has replied.
   std::optional<ImageSplitter> splitter_;     // It holds the only image that is loaded.
   base::Time kept_alive_{};

@@ -30,7 +30,7 @@ using CodeByAgent = std::map<std::string, AgentCode>;
 /// The state of a grid before a rollout.
 struct Baseline {
   Problems problems{};
-  CodeByAgent code{};             ///< that runs; the hash is 0 unless all leaders have the same
+  CodeByAgent code{};             ///< The running code; hash 0 unless all leaders agree.
   std::set<std::string> mixed{};  ///< the agents of which the boxes have different code
 };
 Baseline baseline_of(const Survey& survey, Problems problems);
@@ -86,7 +86,7 @@ class RolloutWatch {
   struct Goal {
     Baseline baseline{};
     CodeByAgent release{};                 ///< empty outside a rollout
-    std::vector<std::string> restarted{};  ///< These must run the release, and have caught up.
+    std::vector<std::string> restarted{};  ///< Boxes that must run the release and catch up.
     std::string stopping{};                ///< The grid must be able to do without this box.
     base::Time deadline{};                 ///< From then on, any objection is a failure.
     base::Duration settling{};

@@ -141,7 +141,7 @@ class OperatorSession::Surveying : public std::enable_shared_from_this<Surveying
   const base::Duration grace_;
   Survey survey_;
   std::size_t open_ = 0;
-  std::string awaited_;  // This box was brief, and has been asked for its whole view.
+  std::string awaited_;  // The box that was brief, and has been asked for its whole view.
   bool has_member_ = false;
   bool is_late_ = false;  // The grace period is over.
   bool is_repeated_ = false;

@@ -72,8 +72,8 @@ class Shutdown {
 
   Host& host_;
   State state_ = State::Serving;
-  base::Time signalled_at_ = base::kNever;  // This is the time of the first signal.
-  base::Time poll_at_ = base::kNever;       // It is set only in HandingOver and Delivering.
+  base::Time signalled_at_ = base::kNever;  // The time of the first signal.
+  base::Time poll_at_ = base::kNever;       // A time only in HandingOver and Delivering.
   base::Time exit_at_ = base::kNever;       // From Delivering on, this is the earliest exit.
   bool has_logged_drain_ = false;
 };

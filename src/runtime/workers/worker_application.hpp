@@ -41,7 +41,7 @@ class WorkerApplication final : public entities::Application {
   /// A thread's children are separate processes, which share no global variables. The second only
   /// repeats requests, so its output is dropped.
   enum class Child : std::uint8_t { First, Second };
-  /// This is WorkerProcess::OnRead.
+  /// The same as WorkerProcess::OnRead.
   using OnRead = std::function<nlohmann::json(const nlohmann::json&)>;
 
   /// Runs the program once, for its description. `name` is what messages call it. The

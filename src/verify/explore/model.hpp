@@ -56,7 +56,7 @@ struct Target {
 struct Release {
   std::shared_ptr<entities::Application> application{};
   std::uint32_t version = 0;
-  /// This is empty unless that code has a workload of its own.
+  /// That code's own workload, or else empty.
   std::function<app::TerminalWorkload(const app::WorkloadContext&)> calls{};
 };
 /// By the name of the agent.
@@ -173,7 +173,7 @@ class Model {
   /// If false, a search of applications uses none of its reductions. They change no verdict.
   bool reduces = true;
   bool upgrades = false;  ///< Each schedule begins with the previous code of the applications.
-  /// These are the seconds by which the clock may jump. They are empty without an application.
+  /// The seconds by which the clock may jump. Both lists are empty without an application.
   std::vector<std::uint32_t> searched_jumps;
   std::vector<std::uint32_t> walked_jumps;
 

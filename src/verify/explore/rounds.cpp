@@ -175,7 +175,7 @@ class Rounds : Random {
   const double release_ = chance(0.75) ? log_uniform(0.5, 2) : 0;
   const double restart_ = fault_rate(0.05, 0.5);
   const double disconnect_ = model_.network == sim::Delivery::Ordered ? fault_rate(0.1, 1) : 0;
-  // These are probabilities.
+  // Probabilities.
   const double early_end_ = fault_rate(0.03, 0.4);           // before each delivery
   const double restart_after_send_ = fault_rate(0.25, 0.7);  // after a trigger that sends
 

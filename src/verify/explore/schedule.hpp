@@ -64,7 +64,7 @@ struct Step {
   Index subject = 0;   ///< the channel, the caller or the agent
   std::string text{};  ///< the message, raw or as its receiver describes it; the request; the timer
   std::uint16_t port = 0;
-  Options choices{};  ///< that the agents make in it
+  Options choices{};  ///< The choices that the agents make in it.
   // Set by an Execution, for shrinking:
   std::uint32_t id = 0;      ///< with one, a call takes its request from the workload again
   std::uint32_t sender = 0;  ///< the id of the step that has sent the message

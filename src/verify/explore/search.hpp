@@ -34,7 +34,7 @@ struct SearchResult {
   bool is_at_limit = false;  ///< A poll, the budget or the memory has stopped the search.
   /// A limit of time or memory, and not the budget, has stopped a search with higher bounds.
   bool is_cut_short = false;
-  bool has_fired_timer = false;  ///< This is known only if timers have a bound.
+  bool has_fired_timer = false;  ///< Known only if timers have a bound.
   bool has_cut_timers = false;   ///< The bound on timers has kept one from firing.
   bool has_jumps = false;        ///< An application reads the clock, so that has jumped.
   /// With SearchOptions::widens, this is the largest number of end states in one beam.
@@ -55,7 +55,7 @@ struct SearchOptions {
   std::uint64_t work_max = std::numeric_limits<std::uint64_t>::max();
   /// If set, ever wider beams (beam.hpp) come first, so a counterexample may not be a shortest one.
   bool widens = false;
-  std::set<Index> idle_callers{};  ///< These make no calls.
+  std::set<Index> idle_callers{};  ///< The callers that make no calls.
 };
 
 SearchResult search(const Model& model, const SearchOptions& options);

@@ -191,7 +191,7 @@ class Transitions : public Rules {
                    2};  // Maps (agents, memory, 0) to the final checks' result.
   bool runs_checks_ = true;
 
-  // These are only for a model whose only agent is an application.
+  // Two members for a model whose only agent is an application.
   std::optional<EntityParts> parts_;
   std::optional<Process> stepper_;  // It runs each new step on the parts that the step reads.
   std::vector<EntityStep> entity_steps_;

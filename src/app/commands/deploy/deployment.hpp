@@ -24,7 +24,7 @@ struct BoxSecrets {
 struct Exporter {
   static constexpr int kPort = 9600;
   static constexpr const char* kKeyFile = "observer.key_secret";
-  std::string name;   ///< that of no box and no gateway
+  std::string name;   ///< A name that no box and no gateway has.
   std::string key{};  ///< an observer's secret certificate; empty if the service uses no keys
 };
 

@@ -23,7 +23,7 @@ using Json = nlohmann::json;
 
 struct Setting {
   const char* name;
-  const char* readers;  // These package managers apply it.
+  const char* readers;  // The package managers that apply it.
 };
 
 constexpr const char* kAnyTool = "npm pnpm yarn bun";

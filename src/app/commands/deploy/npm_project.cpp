@@ -267,9 +267,9 @@ class Release {
   Deployment& deployment_;
   const NpmProject& project_;
   std::map<std::string, Package> members_;  // The keys are their names.
-  std::map<Path, Locked> locked_;           // These are the entries of the project's lock files.
-  std::map<std::string, Json> lock_;        // These are the release's entries, by home.
-  std::map<Path, Path> origins_;            // This maps the keys of lock_ to those of locked_.
+  std::map<Path, Locked> locked_;           // The entries of the project's lock files.
+  std::map<std::string, Json> lock_;        // The release's entries, by home.
+  std::map<Path, Path> origins_;            // The key in locked_ for each key of lock_.
   std::map<Path, Json> parsed_locks_;
   std::set<Path> merged_locks_;  // The entries of these files are in locked_.
   std::deque<Package> unresolved_;

@@ -14,7 +14,7 @@ inline constexpr const char* kJavaScriptLibrary = "ovid-agents";
 inline constexpr const char* kNpmLockFile = "package-lock.json";
 
 struct NpmProject {
-  std::filesystem::path root;  ///< This is the real path of the service's directory.
+  std::filesystem::path root;  ///< The real path of the service's directory.
   /// This has the real directory of each package that the release has in node_modules, by name.
   std::map<std::string, std::filesystem::path> copied{};
   std::set<std::string> imported{};  ///< The code also imports these packages.

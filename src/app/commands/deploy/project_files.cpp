@@ -397,7 +397,7 @@ class ProjectFiles {
   std::set<std::string> withheld_;
   /// This has the third-party packages of each agent whose code is in the release.
   std::vector<std::pair<const config::AgentPlan*, std::set<std::string>>> imports_;
-  std::optional<std::set<std::string>> package_data_;  // This is set during include_package().
+  std::optional<std::set<std::string>> package_data_;  // A value only during include_package().
 };
 
 }  // namespace

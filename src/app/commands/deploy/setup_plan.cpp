@@ -224,7 +224,7 @@ class InstallCommands {
 
   const DeployedFiles& release_;
   SetupPlan plan_;
-  std::set<std::string> requirements_;  // These files have been read.
+  std::set<std::string> requirements_;  // The files that have been read.
   bool is_activated_ = false;
 };
 

@@ -12,10 +12,10 @@ namespace ovid::app {
 struct SetupPlan {
   /// These leading commands install the dependencies. There may be none.
   std::string install{};
-  std::set<std::string> inputs{};   ///< `install` reads no other file of the release.
-  std::set<std::string> outputs{};  ///< It writes to the paths that match these patterns of find.
+  std::set<std::string> inputs{};        ///< `install` reads no other file of the release.
+  std::set<std::string> outputs{};       ///< Patterns of find for the paths that it writes to.
   std::set<std::string> interpreters{};  ///< Its result also depends on these programs.
-  std::string rest{};                    ///< These commands follow, in a shell of their own.
+  std::string rest{};                    ///< The commands that follow, in a shell of their own.
 };
 
 SetupPlan plan_setup(const std::string& setup, const DeployedFiles& release);

@@ -14,7 +14,7 @@ namespace ovid::app {
 
 struct PageError {
   std::string text;
-  /// This is set if a shard has replied, and so has changed nothing.
+  /// The reply of a shard, if it has sent one and so has changed nothing.
   std::optional<entities::Status> rejection{};
 };
 

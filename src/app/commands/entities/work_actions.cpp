@@ -137,10 +137,10 @@ class WorkActions {
     return 0;
   }
 
-  /// This is the outcome of a retry so far.
+  /// The outcome of a retry so far.
   struct Remainder {
-    std::vector<Item> events{};  // that are parked
-    std::vector<Item> tasks{};   // that are parked
+    std::vector<Item> events{};  // The parked events.
+    std::vector<Item> tasks{};   // The parked tasks.
     std::vector<Item> open{};    // the retried tasks that have not ended, and are not parked
   };
 

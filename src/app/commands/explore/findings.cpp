@@ -18,7 +18,7 @@ namespace ovid::app {
 namespace {
 
 constexpr std::uint64_t kRepeatedWalks = 32;  ///< one in so many runs twice
-/// This is the work that the searches of an application get, as they raise their bounds.
+/// The work that the searches of an application get, as they raise their bounds.
 constexpr std::uint64_t kDeepeningWork = 6'000'000;
 constexpr double kSearchShareMin = 0.4;
 

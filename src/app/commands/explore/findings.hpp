@@ -14,7 +14,7 @@
 namespace ovid::app {
 
 struct ExploreFindings {
-  std::string schedule{};  ///< that fails
+  std::string schedule{};  ///< The schedule that fails.
   // Of a search.
   std::uint32_t depth = 0;
   bool constrained = false;

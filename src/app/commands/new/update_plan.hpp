@@ -21,7 +21,7 @@ struct FileChange {
 struct UpdatePlan {
   bool has_library = false;  ///< The project has a library that Ovid renews.
   std::vector<FileChange> changes;
-  std::vector<std::string> advice;  ///< These steps are left to the user.
+  std::vector<std::string> advice;  ///< The steps that are left to the user.
 
   /// Adds a change, unless the file already has this text. Returns whether it has added one.
   bool write(const std::filesystem::path& path, std::string_view text);

@@ -164,7 +164,7 @@ class BackupReader {
  private:
   struct Position {
     std::uint64_t offset = kBackupMagic.size() + kBackupVersion.size();
-    std::uint32_t checksum = 0;  // It covers all records before the offset.
+    std::uint32_t checksum = 0;  // The checksum of all records before the offset.
     bool operator==(const Position&) const = default;
   };
   struct Extent {

@@ -42,7 +42,7 @@ struct RawSim {
   int fuel = 0;  // 0: the default
   int fault_count = 0;
   SimAgents agents = SimAgents::Both;
-  Lab lab = Lab::None;  // whose agents run instead
+  Lab lab = Lab::None;  // The lab whose agents run instead.
   bool draw = true;
   std::string path;              // quality of all paths, or "drawn"; empty: perfect
   bool healthy = false;          // check that the grid is
@@ -72,7 +72,7 @@ struct SimOptions {
   bool json = false;
   bool shrink = true;
   bool strict = false;
-  /// These are the applications of all files, by type.
+  /// The applications of all files, by type.
   std::map<std::string, std::shared_ptr<entities::Application>> applications;
   bool has_programs = false;  ///< some agents are processes
   bool has_workers = false;   ///< the handlers of some applications run in processes

@@ -32,8 +32,8 @@ struct GatewayAccess {
   std::map<std::string, std::string> tokens{};  // by path
   Certificates chain{};
   Certificates authorities{};
-  std::string error{};    // This says why the gateway would not open.
-  std::string invalid{};  // This says which certificate clients would reject now.
+  std::string error{};    // The reason why the gateway would not open.
+  std::string invalid{};  // The certificate that clients would reject now.
 
   bool is_usable() const { return error.empty() && invalid.empty(); }
   bool accepts(const std::string& token) const {

@@ -42,7 +42,7 @@ struct CredentialChange {
   config::Box box;
   BoxCredentials installed{};  ///< Its files also include the paths of `shipped`.
   BoxCredentials shipped{};
-  /// These are files that any host has. They show what the clients of a new host will expect.
+  /// Files that any host has. They show what the clients of a new host will expect.
   std::map<std::string, std::string> elsewhere{};
 };
 

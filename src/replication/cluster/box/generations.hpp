@@ -59,7 +59,7 @@ class Generations {
     bool heard = false;
     bool offers = false;             // its generation is to be sent
     bool confirmed = false;          // the peer has seen this store's generation for it
-    bool due = true;                 // that generation is to advance
+    bool due = true;                 // Whether that generation is to advance.
     bool awaits_turn = false;        // The box has written since that was last due.
     std::set<BoxNumber> subjects{};  // boxes that share a group with both
     std::set<SightingKey> unsent{};

@@ -43,7 +43,7 @@ class Pacer {
     base::Duration load() const;
 
     std::deque<Ticket> held{};
-    std::size_t calls = 0;    // that are open
+    std::size_t calls = 0;    // The number of open calls.
     std::size_t bytes = 0;    // of those
     std::size_t results = 0;  // halved in each tick
     double mean_cost_ns = 0;  // of the latest calls

@@ -34,7 +34,7 @@ struct ReportChanges {
     }
   }
 
-  Report header;             // This is a partial report without replicas.
+  Report header;             // A partial report without replicas.
   bool has_news = false;     // Every peer needs the header.
   bool has_removal = false;  // Only a whole report can say that a replica is gone.
   std::set<GroupId> changed;

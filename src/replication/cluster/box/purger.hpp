@@ -71,14 +71,14 @@ class Purger {
   Router& router_;
   const ReadFreeSpace free_space_;
   State state_ = State::Idle;
-  std::uint64_t round_ = 0;  // This counts the purges that have begun.
+  std::uint64_t round_ = 0;  // The number of purges that have begun.
   std::optional<base::Time> due_at_;
   std::deque<Requested> requests_;    // If there are too many, the oldest has to begin anew.
   Version purged_layout_ = 0;         // A later layout may have deleted a replica.
   bool has_obsolete_values_ = false;  // Only a compaction clears this.
 
   // These belong to the present purge.
-  std::map<GroupId, Goal> goals_;  // These replicas have yet to begin their snapshots.
+  std::map<GroupId, Goal> goals_;  // The replicas that have yet to begin their snapshots.
   base::Time settle_until_{};
   std::string obstacle_;
   std::uint64_t mark_ = 0;  // All its snapshots are durable at this mark of the platform.

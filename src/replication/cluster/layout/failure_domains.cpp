@@ -11,7 +11,7 @@
 namespace ovid::cluster {
 namespace {
 
-/// These are the faults of a choice of boxes, from the slightest to the gravest.
+/// The faults of a choice of boxes, from the slightest to the gravest.
 enum class Flaw : std::uint8_t {
   LateCandidate,
   MoveToSpread,

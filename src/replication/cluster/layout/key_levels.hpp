@@ -20,10 +20,10 @@ struct FileKey {
   enum class Value : std::uint8_t { Other, List, FilledTable };
 
   Section section = Section::Top;
-  std::string owner;  ///< This names the box, the gateway or the agent.
+  std::string owner;  ///< The name of the box, the gateway or the agent.
   std::string name;
   Value value = Value::Other;
-  std::string text{};  ///< This is the value, if that is a string.
+  std::string text{};  ///< The value, if that is a string.
 };
 
 /// Returns those that may need a level. config::keys_outside_agents() reads the rest of the file.

@@ -38,11 +38,10 @@ struct Tenant {
   GroupPlan& plan;
   std::size_t replicas = 1;
   BoxList allowed{};
-  BoxList present{};  ///< These have a replica, and may keep it.
-  std::optional<BoxNumber>
-      leader{};  ///< This is the preferred leader, if it has no reason to move.
+  BoxList present{};                  ///< The boxes that have a replica, and may keep it.
+  std::optional<BoxNumber> leader{};  ///< The preferred leader, if it has no reason to move.
   Eviction eviction = Eviction::Never;
-  std::vector<Tenant*> siblings{};  ///< These are the other instances of its set.
+  std::vector<Tenant*> siblings{};  ///< The other instances of its set.
   BoxMask may_host{};
   BoxMask may_lead{};
 

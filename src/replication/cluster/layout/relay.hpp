@@ -72,7 +72,7 @@ class Relay {
     const TaskClaims& claims;  ///< of all boxes, and without slots
     base::Duration elapsed{};  ///< a lower bound on the shard's elapsed time
     base::Duration drain_time{};
-    bool starts_tasks = true;  ///< This is false while `claims` may be incomplete.
+    bool starts_tasks = true;  ///< False while `claims` may be incomplete.
     bool is_draining = false;  ///< The relay hands over all tasks, for good.
     Level level = 1;           ///< of the grid
   };

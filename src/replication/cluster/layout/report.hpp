@@ -23,9 +23,9 @@ namespace ovid::cluster {
 
 /// The agent's code on one replica.
 struct CodeStatus {
-  AgentVersion version = kFirstAgentVersion;  ///< that its program has
+  AgentVersion version = kFirstAgentVersion;  ///< The version that its program has.
   std::uint64_t hash = 0;                     ///< of that code
-  AgentVersion logged = kFirstAgentVersion;   ///< that its log has switched to
+  AgentVersion logged = kFirstAgentVersion;   ///< The version that its log has switched to.
   AgentVersion needed = kFirstAgentVersion;   ///< for the first entry that it has not executed
   std::uint64_t deferred = 0;  ///< the slot of that entry, if it has one; otherwise 0
   std::uint64_t lineage = 0;   ///< digests are comparable only if this is equal
@@ -48,8 +48,8 @@ struct CodeStatus {
 struct TimeStatus {
   /// Its Unix time minus the wall clock of its box, in whole seconds; 0 unless that is positive.
   std::uint64_t seconds_ahead = 0;
-  Version move = 0;          ///< whose slots it has fenced as their source; otherwise 0
-  base::Duration elapsed{};  ///< that it has reached since then
+  Version move = 0;          ///< The move whose slots it has fenced as their source, or 0.
+  base::Duration elapsed{};  ///< The time that it has reached since then.
 
   static auto fields(auto& self) { return std::tie(self.seconds_ahead, self.move, self.elapsed); }
   bool operator==(const TimeStatus&) const = default;
@@ -102,8 +102,8 @@ struct EndCounts {
 struct KeyedStatus {
   std::uint64_t entities = 0;
   std::uint64_t timers = 0;
-  std::uint64_t messages = 0;  ///< that are not acknowledged
-  std::uint64_t tasks = 0;     ///< that are open
+  std::uint64_t messages = 0;  ///< The number of unacknowledged messages.
+  std::uint64_t tasks = 0;     ///< The number of open tasks.
   std::uint64_t parked = 0;
   std::uint64_t backlog_bytes = 0;  ///< of the messages and tasks
   base::Duration oldest_task{};     ///< the Unix time at which it was started; 0 without tasks
@@ -112,8 +112,8 @@ struct KeyedStatus {
   std::vector<std::string> exhausted{};
   std::map<std::string, CapacityUse> capacities{};  ///< by attribute
   std::vector<BacklogShare> backlog_shares{};       ///< the largest, while the backlog is large
-  std::uint64_t parked_tasks = 0;                   ///< These count in both `tasks` and `parked`.
-  /// These are the largest parts of a nearly full shard, such as "finished workflows of Trip".
+  std::uint64_t parked_tasks = 0;  ///< The tasks that count in both `tasks` and `parked`.
+  /// The largest parts of a nearly full shard, such as "finished workflows of Trip".
   std::vector<BacklogShare> data_shares{};
   /// These task functions wait for a limit that timeouts have lowered.
   std::map<std::string, TaskConcurrency> throttled_tasks{};
@@ -153,7 +153,7 @@ struct TaskClaims {
 /// A follower offers to replace a leader to which the plan prefers it; see replica/failback.hpp.
 struct LeaderBid {
   bool is_near = false;             ///< Its round trip to a majority is short.
-  std::set<BoxNumber> unreached{};  ///< It has no session with these boxes of the grid.
+  std::set<BoxNumber> unreached{};  ///< The boxes of the grid that it has no session with.
 
   static auto fields(auto& self) { return std::tie(self.is_near, self.unreached); }
   bool operator==(const LeaderBid&) const = default;
@@ -186,7 +186,7 @@ struct ReplicaStatus {
   std::string failing{};               ///< see FailureStreaks::text
   std::string warning{};               ///< see Executor::warning
   std::optional<KeyedStatus> keyed{};  ///< while it runs a Relay
-  base::Duration stall{};              ///< that has lately cost it a large batch; see StallWatch
+  base::Duration stall{};  ///< A stall that has lately cost it a large batch; see StallWatch.
   std::optional<LeaderBid> bid{};
   std::optional<BoxNumber> successor{};  ///< The leader has accepted the bid of this box.
   bool is_behind = false;  ///< It has not applied what its leader reported a while ago.
@@ -248,7 +248,7 @@ struct Report {
   StoreStamp stamp{};
   std::map<GroupId, ReplicaStatus> replicas{};
   std::string objection{};  ///< why its program cannot run the target of the change
-  Levels levels{};          ///< that its program supports
+  Levels levels{};          ///< The levels that its program supports.
   DiskHealth disk = DiskHealth::Healthy;
   bool partial = false;  ///< only in transit: the replicas that it leaves out are unchanged
   /// From the controller's leader: the wall clocks that differ from its own, in seconds ahead.

@@ -133,13 +133,13 @@ struct Image {
   SlotSet slots{};
   bool has_checkpoint = false;  ///< the first of `values` is the checkpoint
   base::Rope values{};
-  Level level = kFirstLevel;        ///< that the group's log had reached
+  Level level = kFirstLevel;        ///< The level that the group's log had reached.
   std::set<std::uint16_t> ports{};  ///< of unanswered calls, which `values` may refer to
   /// When it was taken. A restored group continues from there, or from the wall clocks if the Unix
   /// time is 0.
   agent::StepTime time{};
   bool uses_time = false;                     ///< the agent has asked for it
-  AgentVersion version = kFirstAgentVersion;  ///< that has saved it
+  AgentVersion version = kFirstAgentVersion;  ///< The version that has saved it.
   bool scripts_off = false;  ///< where it was taken; a restore keeps the setting of its target
   /// These values follow `values`. A running replica has too many to list them in one turn.
   base::PieceStream rest{};

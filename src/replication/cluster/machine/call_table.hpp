@@ -59,7 +59,7 @@ struct Borrower {
   BoxNumber box = 0;
   std::uint64_t session = 0;  ///< 0: the call has failed, but the agent may still answer it
   std::uint64_t number = 0;
-  agent::SlotRange slots{};  ///< whose state may refer to the port
+  agent::SlotRange slots{};  ///< The slots whose state may refer to the port.
   std::uint64_t others = 0;  ///< calls of other groups that have had the same port
 
   static auto fields(auto& self) { return std::tie(self.box, self.session, self.number); }

@@ -58,7 +58,7 @@ struct Request {
   std::uint64_t number = 0;
   Version routed = 0;  ///< the layout that chose this group
   std::string_view text{};
-  agent::SlotRange slots{};  ///< that it touches
+  agent::SlotRange slots{};  ///< The slots that it touches.
   std::uint64_t client = 0;  ///< tells the clients of a box apart; 0 below kLabeledLevel
 
   static auto fields(auto& self) { return std::tie(self.number, self.routed, self.text); }

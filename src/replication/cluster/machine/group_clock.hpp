@@ -95,7 +95,7 @@ class TimestampChain {
   struct Applied {
     const Timestamp& timestamp;
     bool uses_time = false;
-    bool is_drained = false;  ///< that includes every batch of this term
+    bool is_drained = false;  ///< Whether that includes every batch of this term.
   };
 
   State state() const { return state_; }

@@ -200,7 +200,7 @@ class Instance {
   SlotSet served_slots_{agent::SlotRange{}};
   TableView view_;
   // While there is no agent, the state is that of the holder, followed by the parked values.
-  std::unique_ptr<agent::Agent> holder_;  // It is agent::Streaming, and is never stepped.
+  std::unique_ptr<agent::Agent> holder_;  // An agent::Streaming that is never stepped.
   Image parked_;
   std::size_t parked_bytes_ = 0;
 };

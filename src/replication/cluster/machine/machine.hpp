@@ -47,17 +47,17 @@ struct MachineState {
   CallTable calls{};
   Channels channels{};
   std::map<agent::TimerId, PendingTimer> timers{};
-  std::set<std::uint16_t> unknown_routes{};  ///< that have been warned of
+  std::set<std::uint16_t> unknown_routes{};  ///< The routes that have been warned of.
   SlotSet held{};                            ///< owned or imported
   SlotSet obsolete{};                        ///< the agent has yet to drop them
   Version imported = 0;
   std::uint64_t steps = 0;
   std::uint64_t deliveries = 0;
   std::uint64_t digest = 0;
-  Level level = kFirstLevel;            ///< whose rules apply to the next entry; never decreases
+  Level level = kFirstLevel;            ///< The level of the next entry; it never decreases.
   std::optional<SlotMove> importing{};  ///< the agent has some of its pieces, but not the last
   Version inherited = 0;                ///< the last move whose ports `calls` has
-  std::uint64_t notices = 0;            ///< that the agent has emitted
+  std::uint64_t notices = 0;            ///< The number that the agent has emitted.
   Timestamp timestamp{};                ///< its time never decreases
   bool uses_time = false;               ///< a step has asked for it
   AgentVersion version = kFirstAgentVersion;  ///< the only one that may step; never decreases

@@ -117,7 +117,7 @@ void Applier::apply_entry(const LoggedEntry& logged, base::FieldReader transcrip
   const Entry& entry = logged.entry;
   if (const auto* raise = std::get_if<RaiseLevel>(&entry))
     require_level("the log of " + plan().agent, raise->level, box_.settings.levels);
-  std::span<const Request> calls;  // that are still to come, unless the machine skips some
+  std::span<const Request> calls;  // The calls to come, unless the machine skips some.
   if (const auto* requests = std::get_if<Requests>(&entry)) calls = requests->calls;
   const Machine::RunStep run = [&](const Input& input) {
     executor_->instance().prefetch(calls);

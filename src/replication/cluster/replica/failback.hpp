@@ -34,9 +34,9 @@ class Failback {
   /// Followers keep these records too, because any of them may be the next leader.
   struct Voter {
     base::Duration settling_time = kSettlingTimeMin;
-    base::Time bids_since = base::kNever;  // It is kNever unless this replica leads.
+    base::Time bids_since = base::kNever;  // kNever unless this replica leads.
     base::Time last_bid_at{};
-    std::optional<std::uint64_t> incarnation{};  // It is 0 while its box is down.
+    std::optional<std::uint64_t> incarnation{};  // 0 while its box is down.
   };
 
   int preference_of(BoxNumber box) const;
@@ -50,7 +50,7 @@ class Failback {
   Context& box_;
   const GroupId group_;
   std::map<BoxNumber, Voter> voters_;
-  paxos::Ballot ballot_;  // This was the highest at the previous review.
+  paxos::Ballot ballot_;  // The highest ballot at the previous review.
   base::Time ballot_since_{};
   std::optional<BoxNumber> named_;  // The leader of that ballot has named this successor.
 };

@@ -27,7 +27,7 @@ namespace ovid::cluster {
 struct Manifest {
   GroupId group = 0;
   ReplicaId replica = 0;
-  bool snapshot = false;  ///< which of the two streams is in use
+  bool snapshot = false;  ///< The choice between the two streams.
   bool journal = false;
   bool older_journal = false;  ///< the other journal precedes it, and is still needed
 
@@ -108,9 +108,9 @@ class ReplicaStore {
   struct Writing {
     ChunkLabel next;
     base::PieceStream values{};
-    bool has_all = false;  ///< No further values will be added.
-    base::Bytes split{};   ///< This is the rest of a value that the last chunk has begun.
-    std::optional<base::Bytes> header{};  ///< It has yet to be repeated.
+    bool has_all = false;                 ///< No further values will be added.
+    base::Bytes split{};                  ///< The rest of a value that the last chunk has begun.
+    std::optional<base::Bytes> header{};  ///< A header that has yet to be repeated.
 
     bool has_value() const { return split.size() > 0 || !values.empty() || (has_all && header); }
     bool is_complete() const { return has_all && !has_value(); }

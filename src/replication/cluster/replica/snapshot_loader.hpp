@@ -35,9 +35,9 @@ class SnapshotLoader {
   Context& box_;
   GroupId group_;
   std::optional<Applier> applier_;
-  std::string split_;  // This is the beginning of a value that continues in the next chunk.
+  std::string split_;  // The beginning of a value that continues in the next chunk.
   bool is_complete_ = false;
-  std::vector<std::string> unloaded_;  // These chunks have been read. The next one is last.
+  std::vector<std::string> unloaded_;  // The chunks that have been read. The next one is last.
   std::size_t next_part_ = 0;
 };
 

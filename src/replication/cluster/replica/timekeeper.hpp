@@ -69,7 +69,7 @@ class Timekeeper {
     ClockReading own{};
     base::Time began{};
     base::Duration reached{};  // the elapsed time then
-    std::size_t entries = 0;   // that had arrived before, and are still pending
+    std::size_t entries = 0;   // The entries that had arrived before, and are still pending.
     std::optional<base::Time> majority_at{};
     bool is_complete = false;
   };
@@ -92,7 +92,7 @@ class Timekeeper {
 
   /// Heuristic: whom a round waits for after a majority has replied.
   struct AwaitedFollowers {
-    std::set<BoxNumber> boxes{};  // whose readings have set the time lately
+    std::set<BoxNumber> boxes{};  // The boxes whose readings have set the time lately.
     base::Duration waited{};      // for them, since they last were the first to reply
 
     void record(std::set<BoxNumber> replied, base::Duration delay);

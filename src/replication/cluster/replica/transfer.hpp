@@ -29,7 +29,7 @@ class Chunker {
 
  private:
   base::PieceStream values_;
-  base::Bytes split_;  // This is the rest of a value that the last chunk has begun.
+  base::Bytes split_;  // The rest of a value that the last chunk has begun.
   bool done_ = false;
 };
 

@@ -38,7 +38,7 @@ struct Request {
   std::optional<std::string> fetch_site{};  ///< Sec-Fetch-Site
   std::string accept{};                     ///< all Accept headers, joined by commas
   std::string body{};
-  std::optional<std::string> traceparent{};  ///< It is empty, and so invalid, if there are several.
+  std::optional<std::string> traceparent{};  ///< Empty, and so invalid, if there are several.
 };
 
 /// Its results do not depend on how the input is split.

@@ -25,7 +25,7 @@ inline constexpr std::chrono::seconds kWaitMax{3600};
 struct Target {
   explicit Target(const Request& request);
 
-  std::string_view authority;  ///< that of an absolute target, or else the Host header
+  std::string_view authority;  ///< The authority of an absolute target, or else the Host header.
   std::string_view path;
   std::string_view query;
 };

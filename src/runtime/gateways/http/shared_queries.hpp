@@ -103,9 +103,9 @@ class SharedQueries {
     bool is_due = false;  // It needs another read, without waiting for a turn.
     base::Time queued_at{};
     std::set<ListenerId> listeners;
-    std::set<ListenerId> requesting;  // They need a read that has yet to begin.
+    std::set<ListenerId> requesting;  // The listeners whose read has yet to begin.
     std::set<ListenerId> joining;     // Of those, these may get no earlier read.
-    std::set<ListenerId> recipients;  // They get the current read.
+    std::set<ListenerId> recipients;  // The listeners that get the current read.
     Read read;                        // Its answer is the previous one until the read ends.
     Caller caller;
   };
@@ -128,7 +128,7 @@ class SharedQueries {
   std::set<std::pair<std::string_view, QueryId>> time_notices_;  // borrowed from the queries
   std::map<QueryId, Query> queries_;                             // Each has a listener.
   QueryId last_id_ = 0;
-  base::Timers<QueryId> polls_;  // These include the retries of failed reads.
+  base::Timers<QueryId> polls_;  // The polls, and the retries of failed reads.
   std::set<QueryId> polled_;     // Their latest reads may depend on the time.
   std::set<std::pair<base::Time, QueryId>> queued_;
   std::set<QueryId> last_reads_;  // the queries that have a turn

@@ -72,7 +72,7 @@ class Subscriptions {
   std::optional<NoticeFeed::Watch> watch_;
   std::array<Names, 2> names_;
   std::array<Names, 2> lingering_;
-  std::string marker_;            // that has yet to arrive
+  std::string marker_;            // The marker that has yet to arrive.
   std::size_t pushed_bytes_ = 0;  // since flush()
 
   std::set<std::pair<Topic, std::string>> changed_;

@@ -72,7 +72,7 @@ struct Batch {
   bool follows_gap = false;
   bool is_cut = false;  ///< its last entries are lost
   std::optional<cluster::BatchLabel> label{};
-  cluster::Level level = cluster::kFirstLevel;  ///< that the log had reached at least
+  cluster::Level level = cluster::kFirstLevel;  ///< A lower bound of the log's level.
   base::Bytes bytes{};
   std::vector<cluster::Entry> entries{};  ///< borrow the bytes
   std::vector<std::string_view>

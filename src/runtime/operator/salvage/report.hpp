@@ -20,8 +20,8 @@ struct Report {
   std::string summary() const;
 
   std::vector<std::string> warnings{};
-  std::uint64_t lost_entries = 0;     ///< that no directory has
-  std::uint64_t unapplied_calls = 0;  ///< that a directory has
+  std::uint64_t lost_entries = 0;     ///< The entries that no directory has.
+  std::uint64_t unapplied_calls = 0;  ///< The calls that a directory has.
   std::uint64_t dropped_keys = 0;     ///< from snapshots, backups and moves
   bool is_lost_exact = true;
   bool is_dropped_exact = true;

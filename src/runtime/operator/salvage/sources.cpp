@@ -128,7 +128,7 @@ class AgentGroups {
   const GridRecords& grid_;
   const Request& request_;
   SalvagedAgent& result_;
-  cluster::Layout latest_;  // that has the agent; empty if all are lost
+  cluster::Layout latest_;  // The latest layout with the agent; empty if all are lost.
   std::map<cluster::GroupId, std::string> names_;
 };
 

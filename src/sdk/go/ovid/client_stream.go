@@ -13,7 +13,7 @@ import (
 
 const (
 	silenceMax = 15 * time.Second // A gateway writes to a stream every 5 s.
-	// These are the bounds of the time from one opening of a stream to the next.
+	// The bounds of the time from one opening of a stream to the next.
 	reopenMin, reopenMax = 100 * time.Millisecond, 300 * time.Millisecond
 )
 

@@ -54,11 +54,11 @@ const wordIn = (name) => new RegExp(`(?<![\\w$])${name.replace(/\W/g, "\\$&")}(?
 
 /** Translates between the requests of the protocol and the code of an application. */
 export class Application {
-  #entries = new Map(); // This has the `name` and the `storedName` of each class and task.
+  #entries = new Map(); // The `name` and the `storedName` of each class and task.
   #running = new Set();
   #features = [];
-  texts = []; // These are the sources of the application's own modules.
-  #fakes = new Map(); // This has the classes of the tasks' fakes, by name.
+  texts = []; // The sources of the application's own modules.
+  #fakes = new Map(); // The classes of the tasks' fakes, by name.
 
   constructor({
     entities = {},

@@ -19,12 +19,12 @@ const ONE_AWAIT = `await each async helper, and in place of Promise.all and race
 const OWNER = Symbol("the Thread that has created this promise");
 const { nextTick } = process; // A test framework may replace it later.
 
-/** These are the states of a replay in Ovid's docs/internals/workflows.md that occur here. */
+/** The states of a replay in Ovid's docs/internals/workflows.md that occur here. */
 const State = Object.freeze({ RUNNING: "running", FAILED: "failed", ENDED: "ended" });
 
-let current; // This is the Thread whose code runs now.
-let job; // This is the promise of the running microtask.
-let newest; // This is the latest promise that this microtask has derived from another.
+let current; // The Thread whose code runs now.
+let job; // The promise of the running microtask.
+let newest; // The latest promise that this microtask has derived from another.
 let hasHooks = false;
 
 function enter(thread, promise) {
@@ -75,7 +75,7 @@ function settled(action) {
  * - `read()`, which returns the result or throws, and an optional `onRead()`.
  */
 export class Thread {
-  passed = 0; // This counts the awaits that have been answered.
+  passed = 0; // The number of awaits that have been answered.
   lacksPlace = false; // Its error would name a line if the run were repeated with `isTraced`.
   #label;
   #replayed;
@@ -83,9 +83,9 @@ export class Thread {
   #state = State.RUNNING; // Only markFailed and #end change it.
   #mistakes = 0;
   #open = [];
-  #unawaited = new Map(); // This has the site of each wait and promise that nothing has awaited.
-  #unheard = new Set(); // This has the derived promises of new code that have no handler.
-  #sites = []; // These are the first awaits of the microtasks since the latest answer.
+  #unawaited = new Map(); // The site of each wait and promise that nothing has awaited.
+  #unheard = new Set(); // The derived promises of new code that have no handler.
+  #sites = []; // The first awaits of the microtasks since the latest answer.
 
   /** Earlier steps have begun `replayed` awaits. `isTraced` keeps the site of everything. */
   constructor(step, label, { replayed, isTraced }) {

@@ -6,7 +6,7 @@ import { fakeTypeOf, frozen } from "./outside.mjs";
 import { placeIn } from "./sources.mjs";
 import { decode } from "./values.mjs";
 
-const made = []; // This has each `check` of the process, and an `error` with its stack.
+const made = []; // Each `check` of the process, and an `error` with its stack.
 
 function declare(kind, holds, details) {
   const check = { kind, holds, ...details };

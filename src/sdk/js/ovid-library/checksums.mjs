@@ -4,7 +4,7 @@ import { isObject, isRecord, unlessThrown } from "./errors.mjs";
 import { textOf } from "./journal.mjs";
 import { encode, withoutOmitted } from "./values.mjs";
 
-const LARGE_LENGTH = 1024; // This applies to the JSON of one argument.
+const LARGE_LENGTH = 1024; // A bound on the JSON of one argument.
 const VERIFIED_ENTRIES_MAX = 32_768;
 const GUESSES_MAX = 256;
 
@@ -108,7 +108,7 @@ const checksumOfSmall = (args, large) =>
  */
 export class VerifiedArguments {
   #entries = new Map();
-  #slots = []; // These are the keys of #entries.
+  #slots = []; // The keys of #entries.
 
   /** Returns whether the entry is verified, and its small arguments are still the same. */
   has(id, args) {

@@ -4,7 +4,7 @@
 import { comparisonsIn } from "./comparisons.mjs";
 
 const CONSTANTS_MAX = 200;
-const SCANNED_LENGTH_MAX = 2 ** 18; // This bounds the time that the search for constants takes.
+const SCANNED_LENGTH_MAX = 2 ** 18; // A bound on the time of the search for constants.
 
 const TOKEN = new RegExp(
   [

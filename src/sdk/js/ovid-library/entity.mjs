@@ -46,7 +46,7 @@ const DEFERRALS = new Set([
   ...["PROMISE", "Microtask", "Immediate", "Timeout"],
   ...["FSREQCALLBACK", "FSREQPROMISE", "GETADDRINFOREQWRAP", "PROCESSWRAP", "TCPWRAP"],
 ]);
-let running; // This is the Step whose handler runs now.
+let running; // The Step whose handler runs now.
 /** Whether a logger has ever left work to the event loop. */
 export let hasAsyncLogger = false;
 const deferrals = createHook({
@@ -112,29 +112,29 @@ export function randomFrom(choices, bounds, fraction = unwatchedRandom) {
 /** The inputs and the effects of one handler. */
 export class Step {
   isOpen = false;
-  isQuery = false; // This is also true while the handler of a signal runs.
+  isQuery = false; // Also true while the handler of a signal runs.
   usedTime = false;
   deletes = false;
   deferral; // If the handler has deferred work, this has the `place` and the `advice` for its error.
   hasTicks = false; // A stream or a package has asked for a callback, which may use the entity.
-  lateUse; // This is the error of the first use of the entity after its handler.
+  lateUse; // The error of the first use of the entity after its handler.
   sends = [];
   timers = [];
   tasks = [];
-  cancellations = []; // These apply to the tasks of earlier steps.
+  cancellations = []; // Those of the tasks of earlier steps.
   log = [];
-  tables; // This is the entity's TableSession, once its state is decoded.
+  tables; // The entity's TableSession, once its state is decoded.
   hazard; // This error of hazards.mjs fails a test, whatever the handler catches.
   // Only workflows use the following.
   journal;
   codeVersion;
   level;
   isDryRun = false;
-  replay; // This is set while the workflow's function runs.
+  replay; // The replay, while the workflow's function runs.
   mistake; // This error of noteMistake fails a replay, whatever the function catches.
-  sendsBeforeRestart; // This is a number if the workflow has restarted.
-  finalRecord; // This is JSON if the workflow has ended.
-  awaited; // This describes a new await. It is empty if the workflow has ended.
+  sendsBeforeRestart; // A number if the workflow has restarted.
+  finalRecord; // JSON if the workflow has ended.
+  awaited; // The description of a new await, or "" if the workflow has ended.
 
   /** `names` has `nameOf` and `storedNameOf`, for classes and tasks. A call has `replyTo`. */
   constructor(key, { now, unixTime, random, names, replyTo, pending, isTested, state } = {}) {

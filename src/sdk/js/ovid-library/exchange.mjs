@@ -15,7 +15,7 @@ import { now, Schedule } from "./retries.mjs";
 const PROBLEM_PREFIX = "urn:ovid:problem:";
 const RETRIED_STATUSES = [408, 429, 503, 504];
 // All durations are seconds.
-const FIRST_POLL_PAUSE = 0.005; // This follows a "not yet" that has come early.
+const FIRST_POLL_PAUSE = 0.005; // The pause after a "not yet" that has come early.
 const POLL_PAUSE_MAX = 0.2;
 const HELD_START_MAX = 1; // A held request hides a frozen box.
 
@@ -90,9 +90,9 @@ export class Exchange {
   #request;
   #timeout;
   #signals;
-  #schedule; // This has the attempts of the latest `reply`.
+  #schedule; // The attempts of the latest `reply`.
   #final; // This attempt has a reply that is not retried.
-  #reasons = new Map(); // This has the `latest` failure of each address, and Ovid's last `answer`.
+  #reasons = new Map(); // The `latest` failure of each address, and Ovid's last `answer`.
   #foreign = new Set(); // These addresses have replied as if they led to no gateway.
   #isInDoubt = false; // An attempt that has ended may have been executed.
   #onChange;

@@ -65,7 +65,7 @@ function until(items, isEnd) {
 class Stack {
   #frames;
   #own;
-  #called; // These are the frames that the innermost one of the author has called.
+  #called; // The frames that the innermost one of the author has called.
   #isOnlyLogged;
 
   constructor(text) {

@@ -36,12 +36,12 @@ function authorizationOf(token) {
 
 /** One request. `onEnd` is called once, when it has an `error`, a `body` or a `stream`. */
 class Attempt {
-  isSent = false; // This is true once any of the request's bytes can have left this process.
+  isSent = false; // True once any of the request's bytes can have left this process.
   status;
   body;
   isJson; // The reply's Content-Type says so.
-  retryAfter = 0; // These are the seconds in that header of the reply.
-  stream; // This is the response, if it has events.
+  retryAfter = 0; // The seconds in that header of the reply.
+  stream; // The response, if it has events.
   error;
   #outgoing;
   #onEnd;

@@ -17,7 +17,7 @@ const OTHER_NUMBER = "each replay would get another one, so use this.random or a
 
 /** In the body of a task under test, this has its `attempt`, and within a fake also `isInFake`. */
 export const tested = new AsyncLocalStorage();
-const warned = new Map(); // This has the first warning for each place and remedy, with its step.
+const warned = new Map(); // The first warning for each place and remedy, with its step.
 let hasGuards = false;
 let isInThePast = false;
 

@@ -29,8 +29,8 @@ const handlerOf = ({ entity_type: type, entity_key: key, method }) =>
 export class Hooks {
   #given;
   #entities;
-  #errors = new Map(); // This has what the latest run of each handler has thrown.
-  #reports = new Set(); // These are the promises of `onFailure`.
+  #errors = new Map(); // The error that the latest run of each handler has thrown.
+  #reports = new Set(); // The promises of `onFailure`.
   #dropped = 0;
   #busyUntil = 0;
   #isExiting = false;

@@ -27,7 +27,7 @@ export const RECORD_NAME = "#workflow";
 const FORMAT = 1;
 export const ENTRIES_MAX = 1000;
 const SIGNALS_MAX = 1000;
-const SIGNAL_BYTES_MAX = 256 * 1024; // This limits the JSON of all queued values.
+const SIGNAL_BYTES_MAX = 256 * 1024; // The limit for the JSON of all queued values.
 const REASON_BYTES_MAX = 4096; // A box cuts the refusal of a call to the same size.
 const SMALL_OUTCOME_BYTES = 1000;
 const CUT_REASON_LENGTH = 150;
@@ -120,7 +120,7 @@ export class Journal {
     this.parent = record.parent;
     this.entries = record.journal ?? [];
     this.awaits = record.awaits ?? 0;
-    this.gather = record.gather ?? []; // These are the handles for which the open gather waits.
+    this.gather = record.gather ?? []; // The handles for which the open gather waits.
     this.signals = record.signals ?? [];
     this.isCancelled = record.cancelled ?? false;
     this.end = record.end;
@@ -267,7 +267,7 @@ export class Journal {
     return contextOf(position, kind === "receive" ? name : kind);
   }
 
-  /** These are the members of the open first, if there is one. */
+  /** The members of the open first, if there is one. */
   get members() {
     const wait = this.#openWait;
     return wait?.kind === "first" ? wait.name.split(",") : [];
@@ -290,7 +290,7 @@ export class Journal {
     return this.signals.some(({ name }) => `@${name}` === member);
   }
 
-  /** This is the sleep, receive or first that has not ended, if there is one. */
+  /** The sleep, receive or first that has not ended, if there is one. */
   get #openWait() {
     return this.entries.find(({ kind, outcome }) => !outcome && WAIT_KINDS.includes(kind));
   }

@@ -52,7 +52,7 @@ function selection(rows, { key, start = key, before, prefix }) {
 }
 
 export class MemoryTables {
-  #tables = new Map(); // This has the sorted rows of each table, which are keys with their texts.
+  #tables = new Map(); // The sorted rows of each table, which are keys with their texts.
   #undo = []; // These functions revert the changes that a step has sent with its reads.
 
   /** Returns the function with which one step reads. `rollBack` must follow the step. */

@@ -183,14 +183,14 @@ class Answer extends Promise {
 /** One run of a task's body against the fakes of its services. */
 export class FakedAttempt {
   calls = [];
-  mistake; // This is an Error that fails the test.
+  mistake; // An Error that fails the test.
   #attempt;
   #label;
   #states;
   #resumptions;
   #step;
   #count = 0;
-  #running = 0; // This counts the calls that have read a state, and have yet to store it.
+  #running = 0; // The number of calls that have read a state, and have yet to store it.
   #queues = new Map(); // For each fake that is busy, this has a promise of the end of its calls.
   #answers = [];
   #sleepers = []; // The one that is due first is at the front.

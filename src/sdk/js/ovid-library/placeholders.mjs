@@ -20,9 +20,9 @@ function memberOf({ type, items, properties = {}, additionalProperties = {} }, n
 }
 
 export class Placeholders {
-  described = []; // These are the `placeholders` of the reply.
+  described = []; // The `placeholders` of the reply.
   #prefix = `x${randomBytes(10).toString("hex")}`; // All markers begin with this.
-  #parts = new WeakMap(); // This has the `call`, `method`, `path` and `schema` of each proxy.
+  #parts = new WeakMap(); // The `call`, `method`, `path` and `schema` of each proxy.
 
   /** Returns the placeholder for the result of the call with this index. */
   resultOf(call, method) {

@@ -110,10 +110,10 @@ export class Replay {
   #step;
   #journal;
   #position = 0;
-  #handles = new Map(); // This has the wait of each Handle.
-  #restart; // This has the encoded `args` and the `site` of a call of restart.
-  #latestFirst; // This has its `entry` and `timeout`, and the `awaits` that preceded it.
-  #spins = new Map(); // This counts by position; see #resultOf.
+  #handles = new Map(); // The wait of each Handle.
+  #restart; // The encoded `args` and the `site` of a call of restart.
+  #latestFirst; // Its `entry` and `timeout`, and the `awaits` that preceded it.
+  #spins = new Map(); // A count for each position; see #resultOf.
 
   constructor(type, step, { isTraced }) {
     this.#type = type;

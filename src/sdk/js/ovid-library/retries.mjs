@@ -1,7 +1,7 @@
 // When and where a client makes its next attempt. The clients of all languages have this policy.
 // All times are seconds.
 
-const PATIENCE = 2; // This is for the reply of a box that may be frozen.
+const PATIENCE = 2; // The wait for the reply of a box that may be frozen.
 const WAIT_SLICE_MAX = 10; // After each slice of a wait, the box shows that it is alive.
 const FIRST_PAUSE = 0.05;
 const PAUSE_MAX = 1;
@@ -49,7 +49,7 @@ export class RetryBudget {
  * while the next one is made, and the first answer counts.
  */
 export class Schedule {
-  due = now(); // This is the time of the next attempt, or Infinity.
+  due = now(); // The time of the next attempt, or Infinity.
   open = new Set();
   #gateways;
   #times;

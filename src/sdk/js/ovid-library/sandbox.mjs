@@ -32,7 +32,7 @@ const shownSend = ({ method, key, args }) => [
 ];
 const nanoseconds = (seconds) => Math.round(seconds * 1e9);
 
-const served = new WeakMap(); // This has the `name` and the `codeVersion` of each class and task.
+const served = new WeakMap(); // The `name` and the `codeVersion` of each class and task.
 
 /** Importing a program runs its `ovid.serve`, which alone knows these facts. */
 export function noteServed({ entities, tasks, codeVersion }) {
@@ -58,10 +58,10 @@ export class Sandbox {
   #key;
   #state;
   #tables = new MemoryTables();
-  #now = 0; // This and each `due` are whole nanoseconds, so that sums of fractions are exact.
+  #now = 0; // Whole nanoseconds, like each `due`, so that sums of fractions are exact.
   #timers = [];
   #tasks = [];
-  #runs = []; // These are all tasks that were ever started. Each open task has one as its `run`.
+  #runs = []; // All tasks that were ever started. Each open task has one as its `run`.
   #calls = [];
   #awaited = "";
   #isBusy = false;

@@ -191,7 +191,7 @@ function orNull({ description, ...schema }) {
 
 /** A declared parameter. Ovid knows only those that have a value, or else a default. */
 class Parameter {
-  #absence; // This is the JSON of the default that stands for undefined, if there is one.
+  #absence; // The JSON of the default that stands for undefined, if there is one.
 
   constructor(name, given) {
     const schema = adapted(given);

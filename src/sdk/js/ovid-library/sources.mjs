@@ -122,14 +122,14 @@ function targetsOf(map, name) {
  * service's directory, because a release has them in its node_modules wherever they are here.
  */
 export class Sources {
-  #files = new Map(); // This has the real path of each file, by the path at which it is imported.
-  #paths = new Map(); // This counts those paths for each real path.
+  #files = new Map(); // The real path of each file, by the path at which it is imported.
+  #paths = new Map(); // The number of those paths for each real path.
   #packages = new Set();
-  #homes = new Map(); // This has the real directory of each such package, by its path.
+  #homes = new Map(); // The real directory of each such package, by its path.
   #hashed = "";
-  #importedLength; // This much of the hashed text is imported by literal names.
+  #importedLength; // The length of the hashed text that is imported by literal names.
   #named = []; // Each of these functions adds the modules that one module names.
-  texts = []; // These are the application's own modules, without this library.
+  texts = []; // The application's own modules, without this library.
 
   constructor(main) {
     this.#add(main, realPath(main));

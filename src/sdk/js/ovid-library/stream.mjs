@@ -7,7 +7,7 @@ import { REPLY_BYTES_MAX } from "./gateways.mjs";
 import { between, now } from "./retries.mjs";
 
 const SILENCE_MS_MAX = 15_000;
-const REOPEN_SECONDS = [0.1, 0.3]; // These bound the time from one opening to the next.
+const REOPEN_SECONDS = [0.1, 0.3]; // The bounds of the time from one opening to the next.
 
 /** Yields the `name` and the `data` of each complete event, until the response ends or breaks. */
 async function* eventsOf(response) {
@@ -46,9 +46,9 @@ export class Stream {
   #options;
   #stop = new AbortController();
   #following; // This promise exists from the first `next` on.
-  #latest; // This and `yielded` are JSON.
+  #latest; // JSON, like `yielded`.
   #yielded;
-  #failure; // This has the `error` that the consumer has yet to get.
+  #failure; // The `error` that the consumer has yet to get.
   #turn = Promise.resolve(); // Each `next` waits for the previous one.
   #onChange;
 

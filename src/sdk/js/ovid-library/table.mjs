@@ -37,9 +37,9 @@ export class TableSession {
   isOpen = true;
   isReadOnly = true;
   failure; // A read that has failed fails the step, whatever the handler catches.
-  tables = new Map(); // This has each OpenTable by the name of its field.
-  unsent = new Map(); // This has the last change of each key since the previous read, in order.
-  dropped = []; // These are the stored names of former tables, which `upgradeState` has removed.
+  tables = new Map(); // Each OpenTable, by the name of its field.
+  unsent = new Map(); // The last change of each key since the previous read, in order.
+  dropped = []; // The stored names of former tables, which `upgradeState` has removed.
 
   /** `read` takes a `table_read`, and returns Ovid's answer. */
   constructor(Class, { read, codeVersion, level }) {

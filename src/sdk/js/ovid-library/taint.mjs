@@ -26,7 +26,7 @@ const matchAt = (pattern, text, lastIndex) => Object.assign(pattern, { lastIndex
 export class Script {
   code = "";
   comments = [];
-  partners = new Map(); // This maps the offset of each bracket to that of its partner.
+  partners = new Map(); // The offset of each bracket's partner, by its own.
 
   constructor(text) {
     const blank = (part) => part.replace(/[^\n]/g, " ");

@@ -32,7 +32,7 @@ function quote(text, path) {
 
 /** Writes JSON with sorted keys. Whatever would come back changed is an error with its path. */
 export class Encoder {
-  #paths = new Map(); // This has the path of each object that must not occur again.
+  #paths = new Map(); // The path of each object that must not occur again.
   #options;
 
   /**

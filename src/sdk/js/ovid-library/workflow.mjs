@@ -30,7 +30,7 @@ import { decode, decodeParsed, encode, withoutOmitted } from "./values.mjs";
 
 const RETENTION_SECONDS = 24 * 3600;
 const EARLY_SIGNAL_SECONDS = 3600;
-const RESTARTS_MAX = 100; // This limits those in a row, within a step and without taking a signal.
+const RESTARTS_MAX = 100; // The limit in a row, within a step and without taking a signal.
 const WARNING_ENTRIES = 800;
 const WARNING_STATE_BYTES = 512 * 1024;
 

@@ -56,7 +56,7 @@ struct Sizes {
 
 /// The program's thread encodes its messages as records, so the links need not copy them.
 struct Outgoing {
-  std::vector<int> to;  ///< These peers are still in the sessions for which the batch was queued.
+  std::vector<int> to;  ///< The peers that are still in the sessions of the batch.
   wire::BodyWriter records;
   Sizes sizes{};
 };

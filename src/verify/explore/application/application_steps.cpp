@@ -111,7 +111,7 @@ class ApplicationSteps : Random {
   const Model& model_;
   CallGenerators& generators_;
 
-  // These are probabilities.
+  // Probabilities.
   const double interruption_ = log_uniform(0.03, 0.6);
   const double delay_ = fault_rate(0.05, 0.4);
   const double repetition_ = fault_rate(0.15, 0.7);

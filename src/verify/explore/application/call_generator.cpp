@@ -157,7 +157,7 @@ std::string CallGenerator::suggest(std::string_view name, bool is_number) {
 /// Prefers a value with a similar name, and then one of the called entity.
 std::string CallGenerator::stored_value(std::string_view name, bool is_number) {
   std::string found;
-  double total = is_retry_ ? 0 : 3;  // This is the weight of finding nothing.
+  double total = is_retry_ ? 0 : 3;  // The weight of finding nothing.
   const auto prefers = [&](std::string_view own_name, double weight) {
     weight *= resembles(name, own_name) ? kSimilarNameWeight : 1;
     return chance(weight / (total += weight));

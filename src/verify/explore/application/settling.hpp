@@ -10,7 +10,7 @@
 
 namespace ovid::explore {
 
-/// This is the kind of the warning for work that needed more fuel than a test can afford.
+/// The kind of the warning for work that needed more fuel than a test can afford.
 inline constexpr const char* kUnjudgedWarning = "unfinished-work";
 
 /// Returns whether an application has so much pending work that a random walk should end.

@@ -123,7 +123,7 @@ const argument = (task, word) =>
 
 const script = ["script", ovid.array(ovid.array(ovid.string))];
 
-let kept; // This is an entity or a table that has outlived its handler.
+let kept; // An entity or a table that has outlived its handler.
 
 function tableKey(table, word) {
   if (table !== "pairs") return table === "numbers" ? Number(word) : text(word);

@@ -100,7 +100,7 @@ struct TestBox final : agent::Platform, agent::AsValues {
   std::size_t readable_parts = SIZE_MAX;  // Reading back any later part of a stream hangs.
   int sync_rounds = 1;
   int rounds_waited = 0;
-  std::size_t bytes_per_round = 0;  // that it can send; 0: unlimited
+  std::size_t bytes_per_round = 0;  // The bytes that it can send; 0: unlimited.
   std::size_t credit = 0;
   bool muted = false;      // its messages are lost in both directions, and it does not notice
   bool frozen = false;     // it takes no turns

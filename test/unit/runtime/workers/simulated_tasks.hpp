@@ -48,7 +48,7 @@ struct Task {
   int interruptions = 0;
   int timeouts = 0;
   int crashes = 0;
-  int cancellations = 0;  // that a process has got
+  int cancellations = 0;  // The number that a process has got.
   int losses = 0;         // of processes, since it was last cleared
   int signals_alone = 0;
   bool was_blocked = false;

@@ -16,7 +16,7 @@ from .own_modules import KeptLoader, OwnModules, Snapshot, take_snapshot
 class NamedCode(NamedTuple):
     """Describes the modules that an application may load by name. A worker gets it from its box."""
 
-    code_hash: int = 0  # This is 0 if there are none.
+    code_hash: int = 0  # 0 if there are none.
     loaded: Sequence[str] = ()  # Importing the application imports these.
 
 

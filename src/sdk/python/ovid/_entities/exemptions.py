@@ -27,8 +27,8 @@ _ACCEPTANCE = re.compile(r"accept (clock|random)(?: in (\S+))?")
 class _Comment(NamedTuple):
     text: str
     place: str
-    line: int  # This is the line to which it applies.
-    source: str | None  # This is None if the comment is malformed.
+    line: int  # The line to which it applies.
+    source: str | None  # None if the comment is malformed.
     package: str | None
 
 

@@ -28,7 +28,7 @@ class VerifiedArguments:
     def __init__(self) -> None:
         # These have the names of the large arguments, and a hash of the others.
         self._entries: dict[object, tuple[list[str], int]] = {}
-        self._slots: list[object] = []  # These are the keys of `_entries`.
+        self._slots: list[object] = []  # The keys of `_entries`.
 
     def has(self, entry: object, arguments: Arguments) -> bool:
         """Whether the entry is verified, and its small arguments are still the same."""
