@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """C++ is formatted by clang-format 14; skipped if that is missing.
+In new C++ and JavaScript, a comment after a field does not begin with "This is" or the like.
 
 To repair: clang-format-14 -i FILE...
 """
@@ -13,6 +14,7 @@ import findings
 
 FOLDERS = ("include", "src", "test")
 VERSION = 14
+_EMPTY_SUBJECT = re.compile(r"[;,] +//+<? (This|These) (is|are|was|were|has|have)\b")
 
 
 def program() -> Optional[str]:
@@ -24,6 +26,16 @@ def program() -> Optional[str]:
             if re.search(rf"version {VERSION}\.", told):
                 return name
     return None
+
+
+def _empty_subjects(root: pathlib.Path) -> List[findings.Finding]:
+    listed = root / ".ci/lint-exempt.txt"
+    exempt = listed.read_text(encoding="utf-8").splitlines() if listed.exists() else []
+    return [findings.Finding(name, number, "write a noun phrase, such as `// The first signal.`")
+            for path in findings.files(root, FOLDERS, ".hpp", ".cpp", ".mjs")
+            if (name := findings.name(root, path)) not in exempt
+            for number, line in enumerate(path.read_text(encoding="utf-8").splitlines(), 1)
+            if _EMPTY_SUBJECT.search(line)]
 
 
 def check(root: pathlib.Path) -> List[findings.Finding]:
@@ -43,7 +55,7 @@ def check(root: pathlib.Path) -> List[findings.Finding]:
                                                     f"on; run {clang_format} -i {path}"))
     if result.returncode != 0 and not found:
         found[""] = findings.Finding(".clang-format", 1, result.stderr.strip())
-    return list(found.values())
+    return [*found.values(), *_empty_subjects(root)]
 
 
 if __name__ == "__main__":

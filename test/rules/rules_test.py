@@ -291,6 +291,12 @@ class FormattingTest(RuleTest):
                     self.found_with(formatting.check, {name: "int a;\nint  b;\nint  c;\n"}),
                     [f"{name}:2"])
 
+    def test_a_comment_with_an_empty_subject_is_found_in_new_files(self) -> None:
+        self.write(".ci/lint-exempt.txt", "src/old.hpp\n")
+        text = "int a;  // The first.\nint b;  // This is the second.\n"
+        self.assertEqual(self.found_with(formatting.check, {"src/old.hpp": text, "src/new.hpp": text}),
+                         ["src/new.hpp:2"])
+
     def test_an_unreadable_configuration_is_found(self) -> None:
         found = self.found_with(formatting.check, {".clang-format": "BasedOnStyle: Nobody's\n"})
         self.assertEqual(found, [".clang-format:1"])
