@@ -439,7 +439,8 @@ struct WorkerProgram {
   std::vector<std::string> command{};
   /// If this is not empty, each worker gets it, and loads its code from it.
   std::string sources{};
-  base::Duration start_timeout = std::chrono::seconds(10);     ///< for a worker of handlers
+  /// The time for a start that keeps a serving box or its calls waiting.
+  base::Duration start_timeout = std::chrono::seconds(10);
   base::Duration handler_deadline = std::chrono::seconds(10);  ///< unless an attribute sets it
   /// The worker decodes a client's arguments itself, and all JSON that it writes is well-formed.
   bool checks_json = false;
