@@ -62,11 +62,12 @@ class Lanes {
   struct Undelivered {
     std::map<Partition, std::deque<Queued>> lanes{};  // by sender; none is empty
     Partition next_sender = 0;
-    /// The log holds the whole request, so it should not be much more than the receiver accepts.
+    /// The most messages of the next delivery. The log holds the whole request, so it should not be
+    /// much more than the receiver accepts.
     std::size_t offered_max = kDeliveryMessagesMax;
-    bool is_blocked = false;    // The receiver has accepted nothing of the last delivery.
-    OutboxId announces_from{};  // Deliver::waiting continues here.
-    std::size_t open = 0;       // counts the deliveries without a reply
+    bool is_blocked = false;    // whether the receiver accepted nothing of the last delivery
+    OutboxId announces_from{};  // where Deliver::waiting continues
+    std::size_t open = 0;       // the deliveries without a reply
     Requester requester{};
   };
   struct Unacknowledged {
@@ -88,7 +89,7 @@ class Lanes {
   std::array<Undelivered, kPartitions> undelivered_;        // by receiver
   std::array<Unacknowledged, kPartitions> unacknowledged_;  // by sender
   std::array<std::uint64_t, kPartitions> last_added_{};     // the sequence number, by sender
-  std::set<Partition> overlapping_;  // These have accepted a part of their last delivery.
+  std::set<Partition> overlapping_;  // the receivers that accepted a part of their last delivery
   base::Timers<Partition> deliveries_;
   base::Timers<Partition> acknowledgements_;
 };
