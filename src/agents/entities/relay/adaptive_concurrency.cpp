@@ -15,6 +15,12 @@ constexpr double kSlowStepMin = 1.0 / 8;
 constexpr std::uint32_t kOutageTimeouts = 3 * AdaptiveConcurrency::kFloor;
 /// The rest of the ceiling is reserved for new tasks.
 constexpr double kRetryShareMax = 3.0 / 4;
+/// An outage frees a later retry that has waited for so many timeouts. The attempts that a mistaken
+/// outage wastes then take a small part of the worker's time.
+constexpr int kPeriodTimeouts = 32;
+/// The retries that one shard frees can make the others see an outage, and so on for ever. So all
+/// shards of a box free no later retry in the last timeouts of each period of its clock.
+constexpr int kQuietTimeouts = 4;
 
 }  // namespace
 
@@ -31,10 +37,28 @@ TaskClass AdaptiveConcurrency::class_of(OutboxId task) const {
 bool AdaptiveConcurrency::has_room(TaskClass task_class) const {
   if (task_class == TaskClass::New) return new_.running < new_.slots();
   if (retries_.running >= ceiling_ * kRetryShareMax) return false;
-  // Freed first retries may take every slot for as long as the outage lasts, so one is reserved.
-  if (frees_first_retries_ && (task_class == TaskClass::TimedOutOnce || later_retries_ == 0))
-    return true;
-  return retries_.running + overdue_.size() < retries_.slots();
+  // The other class, or a stream of overdue attempts, could otherwise take every slot for ever.
+  const std::uint32_t running =
+      task_class == TaskClass::TimedOutAgain ? later_retries_ : retries_.running - later_retries_;
+  // An outage lowers the floor, so that an attempt can succeed if the load is to blame after all.
+  const std::uint32_t slots = retries_.slots() - (frees_retries_ ? 1 : 0);
+  return running == 0 || retries_.running + overdue_.size() < slots;
+}
+
+bool AdaptiveConcurrency::is_freed(TaskClass task_class, base::Time due) const {
+  if (task_class == TaskClass::New || !frees_retries_ ||
+      retries_.running >= ceiling_ * kRetryShareMax)
+    return false;
+  if (task_class == TaskClass::TimedOutOnce) return true;
+  const auto is_recent = [this](base::Time time) {
+    return (now_ - time) / timeout_ < kPeriodTimeouts;
+  };
+  const bool is_quiet =
+      now_.time_since_epoch() / timeout_ % kPeriodTimeouts >= kPeriodTimeouts - kQuietTimeouts;
+  // A retry that has barely succeeded suggests that the worker is overloaded.
+  if (is_quiet || (slow_retry_end_ && is_recent(*slow_retry_end_))) return false;
+  // First retries do not leave behind a retry that was due before them.
+  return due <= first_retry_start_ || !is_recent(due);
 }
 
 std::optional<base::Time> AdaptiveConcurrency::awaits_until(OutboxId task) const {
@@ -54,10 +78,12 @@ void AdaptiveConcurrency::set_limit(Window& window, double limit) const {
 AdaptiveConcurrency::Slot AdaptiveConcurrency::begin(OutboxId task, std::uint32_t attempt,
                                                      base::Time now) {
   const TaskClass task_class = class_of(task);
-  base::check(has_room(task_class), "an attempt begins within its limit");
+  base::check(has_room(task_class) || is_freed(task_class, base::Time::min()),
+              "an attempt begins within its limit");
   Window& window = window_of(task_class);
   ++window.running;
   if (task_class == TaskClass::TimedOutAgain) ++later_retries_;
+  if (task_class == TaskClass::TimedOutOnce) first_retry_start_ = now;
   return {task, attempt, task_class, now, window.slots() == kFloor && window.running <= kFloor};
 }
 
@@ -75,7 +101,8 @@ void AdaptiveConcurrency::succeed(const Slot& slot, base::Time now) {
   new_evidence_.at_floor = 0;
   // A new task may use another provider, so its success does not show that the outage is over.
   if (slot.task_class != TaskClass::New) retry_evidence_.at_floor = 0;
-  frees_first_retries_ = false;
+  frees_retries_ = false;
+  if (slot.task_class != TaskClass::New && duration > timeout_ / 2) slow_retry_end_ = now;
   if (duration > timeout_ / 4) usual_duration_ = std::min(usual_duration_, duration);
   // A quick success shows that the worker has capacity to spare, for tasks of either class.
   if (duration <= usual_duration_ + usual_duration_ / 4) {
@@ -97,7 +124,7 @@ void AdaptiveConcurrency::time_out(const Slot& slot, base::Time now) {
   // An attempt that a quick one has overtaken was not slowed by the load.
   const bool is_overtaken = slot.began <= quick_start_;
   if (!is_overtaken) lower_limits(slot, now);
-  if (slot.task_class != TaskClass::TimedOutAgain) look_for_outage(slot, is_overtaken);
+  look_for_outage(slot, is_overtaken);
 }
 
 void AdaptiveConcurrency::lower_limits(const Slot& slot, base::Time now) {
@@ -116,13 +143,12 @@ void AdaptiveConcurrency::look_for_outage(const Slot& slot, bool is_overtaken) {
   else if (slot.began_at_floor)
     ++evidence.at_floor;
   if (evidence.overtaken + evidence.at_floor < kOutageTimeouts) return;
-  // The tasks that wait may not need the provider that is down. Trying all of this class wastes at
-  // most one attempt of each.
+  // The tasks that wait may not need the provider that is down.
   evidence = {};
   if (is_new)
     set_limit(new_, ceiling_);
   else
-    frees_first_retries_ = true;
+    frees_retries_ = true;
 }
 
 bool AdaptiveConcurrency::note_exit(OutboxId task, std::uint32_t attempt) {
@@ -138,13 +164,14 @@ bool AdaptiveConcurrency::note_waiting(TaskClass task_class) {
 }
 
 void AdaptiveConcurrency::update(bool has_new_tasks, base::Time now) {
+  now_ = now;
   while (deadline() <= now) overdue_.pop_front();
   // A class without tasks has no successes that could raise its limit.
   if (!has_new_tasks && new_.running == 0) new_.limit = ceiling_;
   if (timed_out_.empty()) {
     retries_.limit = new_.limit;
     new_evidence_ = retry_evidence_ = {};
-    frees_first_retries_ = false;
+    frees_retries_ = false;
   }
   is_throttled_ &= std::min(new_.limit, retries_.limit) < ceiling_;
   if (!is_throttled_) slow_step_ = 1;

@@ -15,15 +15,24 @@ void Attempts::hand_over(Partition partition, base::Duration drain_time) {
   abandon_at_ = box_.now();
 }
 
-Attempts::Entry& Attempts::add(OutboxId id, const TaskAttempt& attempt) {
+Attempts::Entry& Attempts::add(OutboxId id, const TaskAttempt& attempt, TaskLine line) {
   const auto [place, is_new] =
-      entries_.emplace(id, Entry{attempt.id, attempt.name, attempt.number});
+      entries_.emplace(id, Entry{attempt.id, attempt.name, attempt.number, line, box_.now()});
   base::check(is_new, "a task has one unsettled attempt");
   running_[attempt.name].insert(id);
+  ++usage_[attempt.name][line].running;
   return place->second;
 }
 
-bool Attempts::start(OutboxId id, const TaskAttempt& attempt,
+bool Attempts::stop_running(OutboxId id, const Entry& entry) {
+  if (running_[entry.name].erase(id) == 0) return false;
+  SlotUsage& usage = usage_[entry.name][entry.line];
+  base::check(usage.running > 0, "a line counts its running attempts");
+  usage = {usage.running - 1, box_.now() + (box_.now() - entry.began)};
+  return true;
+}
+
+bool Attempts::start(OutboxId id, const TaskAttempt& attempt, TaskLine line,
                      const std::shared_ptr<AdaptiveConcurrency>& limit) {
   base::check(limits_[id.partition].running == base::kNever, "only a kept partition runs tasks");
   const TaskAttempt brief{attempt.id, {}, attempt.name, {}, attempt.number};
@@ -34,7 +43,7 @@ bool Attempts::start(OutboxId id, const TaskAttempt& attempt,
     if (limit && limit->note_exit(id, brief.number)) (*all)->settled_.push_back(id);
   };
   if (!runner_->start(attempt, on_result)) return false;
-  Entry& entry = add(id, attempt);
+  Entry& entry = add(id, attempt, line);
   entry.limit = limit;
   if (limit) entry.slot = limit->begin(id, attempt.number, box_.now());
   set_due(id, entry, box_.now() + attempt.timeout);
@@ -84,7 +93,7 @@ void Attempts::ended(OutboxId id, const TaskAttempt& attempt, TaskResult result)
 }
 
 void Attempts::set_result(OutboxId id, Entry& entry, TaskResult result) {
-  const bool was_running = running_[entry.name].erase(id) > 0;
+  const bool was_running = stop_running(id, entry);
   base::check(was_running != entry.result.has_value(), "an attempt runs until it has a result");
   entry.result = std::move(result);
   entry.report = 0;
@@ -122,7 +131,7 @@ void Attempts::settle(OutboxId id) {
   Entry& entry = entries_.at(id);
   return_slot(id, entry);
   set_due(id, entry, base::kNever);
-  running_[entry.name].erase(id);
+  stop_running(id, entry);
   entries_.erase(id);
   settled_.push_back(id);
 }

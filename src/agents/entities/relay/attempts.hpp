@@ -24,6 +24,25 @@
 
 namespace ovid::entities {
 
+/// The tasks of one function wait in lines, which share its slots equally. Retries have lines of
+/// their own, so neither they nor first attempts can starve the others.
+struct TaskLine {
+  TaskClass task_class = TaskClass::New;
+  bool is_retry = false;
+
+  auto operator<=>(const TaskLine&) const = default;
+};
+
+/// What a line uses of its function's slots. The line with the least gets the next free slot.
+struct SlotUsage {
+  std::uint32_t running = 0;
+  /// The end of the latest attempt plus its duration. Lines that must share one slot therefore
+  /// divide its time, and not its attempts.
+  base::Time yields_until = base::Time::min();
+
+  auto operator<=>(const SlotUsage&) const = default;
+};
+
 /// The runner may report results after this object is destroyed.
 class Attempts final : public cluster::Drain {
  public:
@@ -38,7 +57,7 @@ class Attempts final : public cluster::Drain {
   bool can_start() const { return runner_->is_ready(); }
   /// Returns false if the runner makes this task wait. It must have no unsettled attempt.
   /// `limit` learns how the attempt ends, and is null if the function states its concurrency.
-  bool start(OutboxId id, const TaskAttempt& attempt,
+  bool start(OutboxId id, const TaskAttempt& attempt, TaskLine line,
              const std::shared_ptr<AdaptiveConcurrency>& limit);
   /// Reports an attempt that could not even begin.
   void fail(OutboxId id, const TaskAttempt& attempt, std::string error);
@@ -53,6 +72,7 @@ class Attempts final : public cluster::Drain {
   bool is_reporting(OutboxId id) const { return contains(id) && entries_.at(id).result; }
   /// Returns the tasks with this name whose attempts have neither ended nor timed out.
   const std::set<OutboxId>& running(const std::string& name) { return running_[name]; }
+  SlotUsage usage(const std::string& name, TaskLine line) { return usage_[name][line]; }
 
   void work(const cluster::TaskClaims& claims) override;
   base::Time deadline() const override;
@@ -64,9 +84,11 @@ class Attempts final : public cluster::Drain {
     std::string task_id;
     std::string name;
     std::uint32_t number;
+    TaskLine line;
+    base::Time began;
     std::optional<TaskResult> result{};  // nullopt while it runs
     base::Time due = base::kNever;       // its timeout, or when the report is sent
-    std::uint64_t report = 0;            // names the request that is open for `result`, if any
+    std::uint64_t report = 0;            // the request that is open for `result`, if any
     std::uint32_t failed_reports = 0;
     bool is_cancelled = false;
     std::shared_ptr<AdaptiveConcurrency> limit{};  // while it holds `slot`
@@ -78,7 +100,9 @@ class Attempts final : public cluster::Drain {
     base::Time reporting{};
   };
 
-  Entry& add(OutboxId id, const TaskAttempt& attempt);
+  Entry& add(OutboxId id, const TaskAttempt& attempt, TaskLine line = {});
+  /// Returns whether the attempt was running.
+  bool stop_running(OutboxId id, const Entry& entry);
   void set_due(OutboxId id, Entry& entry, base::Time due);
   void ended(OutboxId id, const TaskAttempt& attempt, TaskResult result);
   void set_result(OutboxId id, Entry& entry, TaskResult result);
@@ -91,11 +115,12 @@ class Attempts final : public cluster::Drain {
   const std::shared_ptr<TaskRunner> runner_;
   PartitionCalls calls_{box_.calls, box_.agent};
   std::map<OutboxId, Entry> entries_;
-  std::map<std::string, std::set<OutboxId>> running_;  // by name
+  std::map<std::string, std::set<OutboxId>> running_;           // by name
+  std::map<std::string, std::map<TaskLine, SlotUsage>> usage_;  // by name
   std::set<std::pair<base::Time, OutboxId>> due_;
   std::vector<OutboxId> settled_;
   std::array<TimeLimits, kPartitions> limits_{};
-  base::Time abandon_at_ = base::kNever;  // No limit of an entry is earlier.
+  base::Time abandon_at_ = base::kNever;  // no later than any limit of an entry
   std::uint64_t last_report_ = 0;
   const std::shared_ptr<Attempts*> self_ = std::make_shared<Attempts*>(this);  // for the runner
 };

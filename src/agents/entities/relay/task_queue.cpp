@@ -13,12 +13,6 @@
 namespace ovid::entities {
 namespace {
 
-/// A retry lets new tasks go first for this long, so that tasks which hang delay few others.
-constexpr base::Duration kRetryYield = std::chrono::minutes(1);
-/// A throttled function may need hours for a round of its hanging tasks, so its retries yield this
-/// long for each failure, up to a number of failures.
-constexpr base::Duration kThrottledRetryYield = std::chrono::hours(1);
-constexpr std::uint32_t kRetryYieldsMax = 10;
 constexpr base::Duration kTaskPollInterval = std::chrono::milliseconds(50);
 constexpr std::size_t kTasksPerSweep = 256;
 /// Any number of tasks may become due together, and must not stall the box.
@@ -55,7 +49,7 @@ void TaskQueue::enter(OutboxId id, Entry& entry, State state, base::Time due) {
   const State before = std::exchange(entry.state, state);
   if (before == state) return;
   Pool& pool = pools_[entry.name];
-  TaskTurns& ready = pool.ready[entry.task_class];
+  TaskTurns& ready = pool.ready[entry.line];
   if (before == State::Ready) ready.remove(without_sequence(entry.index), id, entry.turn);
   if (state == State::Ready) ready.add(without_sequence(entry.index), id, entry.turn);
   // A task that the runner has turned away keeps its place.
@@ -117,8 +111,11 @@ void TaskQueue::work(const View& shard) {
     review(due_.begin()->second, shard);
   if (unswept_ > 0 && box_.now() >= sweep_at_) sweep(shard);
   request_expiries();
+  const auto has_new_tasks = [](const auto& line) {
+    return line.first.task_class == TaskClass::New && !line.second.empty();
+  };
   for (auto& [name, pool] : pools_)
-    if (pool.limit) pool.limit->update(!pool.ready[TaskClass::New].empty(), box_.now());
+    if (pool.limit) pool.limit->update(std::ranges::any_of(pool.ready, has_new_tasks), box_.now());
   poll_at_ = base::kNever;
   if (shard.starts_tasks) start_ready(shard);
 }
@@ -206,18 +203,21 @@ void TaskQueue::review(OutboxId id, const View& shard) {
     return enter(id, entry, State::Held, std::min(expiry, *entry.held_until));
   if (progress.is_parked(box_.code)) return enter(id, entry, State::Parked, expiry);
   if (retry > now) return enter(id, entry, State::Waiting, std::min(expiry, retry));
-  base::Duration yield = progress.failures > 0 ? kRetryYield : base::Duration();
-  if (const auto& limit = pools_[entry.name].limit;
-      limit && limit->class_of(id) != TaskClass::New) {
-    base::check(entry.state != State::Ready || entry.task_class == limit->class_of(id),
-                "a ready task has no attempt that could time out");
-    entry.task_class = limit->class_of(id);
-    if (const auto until = limit->awaits_until(id); until && *until > now)
-      return enter(id, entry, State::Waiting, std::min(expiry, *until));
-    if (limit->is_throttled() && progress.failures > 1)
-      yield = kThrottledRetryYield * std::min(progress.failures, kRetryYieldsMax);
-  }
-  if (entry.turn == base::kNever) entry.turn = now + yield;
+  line_up(id, entry, progress.failures > 0, retry, expiry);
+}
+
+void TaskQueue::line_up(OutboxId id, Entry& entry, bool has_failed, base::Time due,
+                        base::Time expiry) {
+  const auto& limit = pools_[entry.name].limit;
+  if (const auto until = limit ? limit->awaits_until(id) : std::nullopt; until > box_.now())
+    return enter(id, entry, State::Waiting, std::min(expiry, *until));
+  const TaskClass task_class = limit ? limit->class_of(id) : TaskClass::New;
+  const TaskLine line{task_class, has_failed || task_class != TaskClass::New};
+  // An operator's retry, or the report of a former leader, may move a task that is ready.
+  if (line != entry.line) enter(id, entry, State::Waiting);
+  entry.line = line;
+  // The end of a back-off is committed, so a new leader keeps the order of the retries.
+  if (entry.turn == base::kNever) entry.turn = due;
   enter(id, entry, State::Ready, expiry);
 }
 
@@ -241,19 +241,28 @@ void TaskQueue::request_expiries() {
 }
 
 std::optional<OutboxId> TaskQueue::next_in(const std::string& name, Pool& pool) {
-  const TaskTurns* first = nullptr;
-  for (const auto& [task_class, ready] : pool.ready) {
+  // Freed retries take only the slots that are left.
+  struct Rank {
+    bool lacks_room;
+    SlotUsage usage;
+
+    auto operator<=>(const Rank&) const = default;
+  };
+  std::optional<std::pair<Rank, OutboxId>> first;
+  for (const auto& [line, ready] : pool.ready) {
     if (ready.empty()) continue;
-    if (!pool.limit || pool.limit->has_room(task_class)) {
-      if (!first || ready.next_time() < first->next_time()) first = &ready;
-    } else if (pool.limit->note_waiting(task_class)) {
+    const Rank rank{pool.limit && !pool.limit->has_room(line.task_class),
+                    attempts_.usage(name, line)};
+    if (!rank.lacks_room || pool.limit->is_freed(line.task_class, ready.next_time())) {
+      if (!first || rank < first->first) first = {rank, ready.next()};
+    } else if (pool.limit->note_waiting(line.task_class)) {
       box_.count_state("task throttled after timeouts");
       box_.log(base::Severity::Warning,
                fmt::format("task {} is throttled, because its attempts time out",
                            schema_.shown_task(name)));
     }
   }
-  return first ? std::optional(first->next()) : std::nullopt;
+  return first ? std::optional(first->second) : std::nullopt;
 }
 
 void TaskQueue::start_ready(const View& shard) {
@@ -295,11 +304,11 @@ void TaskQueue::start(OutboxId id, const View& shard) {
   entry.was_offered = true;
   if (!known)
     attempts_.fail(id, attempt, "this code has no such task");
-  else if (!attempts_.start(id, attempt, pool.limit))
+  else if (!attempts_.start(id, attempt, entry.line, pool.limit))
     return enter(id, entry, State::Waiting, box_.now() + 2 * kTaskPollInterval);
   ++entry.attempts;
   enter(id, entry, State::Busy, entry.due);
-  pool.ready[entry.task_class].end_turn(without_sequence(entry.index), box_.now());
+  pool.ready[entry.line].end_turn(without_sequence(entry.index), box_.now());
 }
 
 }  // namespace ovid::entities

@@ -60,15 +60,15 @@ class TaskQueue {
     bool was_offered = false;    // to the runner
     State state = State::Waiting;
     base::Time due = base::kNever;   // of its next review
-    base::Time turn = base::kNever;  // orders it while it is ready
+    base::Time turn = base::kNever;  // its place in its line
     std::optional<base::Time> held_until{};
-    TaskClass task_class = TaskClass::New;  // does not change while it is ready
+    TaskLine line{};  // constant while it is ready
   };
   /// The tasks with one name that are in the states Ready and Held.
   struct Pool {
-    std::map<TaskClass, TaskTurns> ready{};
+    std::map<TaskLine, TaskTurns> ready{};
     std::size_t held = 0;
-    std::shared_ptr<AdaptiveConcurrency> limit{};  // Without it, all tasks count as new.
+    std::shared_ptr<AdaptiveConcurrency> limit{};  // null if the concurrency is stated
   };
   /// The shard's elapsed time, as it was at `seen_at` by the clock of this box.
   struct Clock {
@@ -81,12 +81,15 @@ class TaskQueue {
   void remove(OutboxId id);
   /// Does nothing if the queue does not have the task.
   void review(OutboxId id, const View& shard);
+  /// Puts a task that has been due since `due` into its line, unless it awaits a late result.
+  void line_up(OutboxId id, Entry& entry, bool has_failed, base::Time due, base::Time expiry);
   void request_expiries();
   /// Returns when the time of a partition reaches `time`, by the clock of this box.
   base::Time when(base::Duration time, Partition partition, const View& shard) const;
   void follow(const View& shard);
   void sweep(const View& shard);
-  /// Returns the ready task whose turn it is, among those that the adaptive limit has room for.
+  /// Returns the next task of the line that uses the least, among the lines that the adaptive limit
+  /// has room for.
   std::optional<OutboxId> next_in(const std::string& name, Pool& pool);
   void start_ready(const View& shard);
   void start(OutboxId id, const View& shard);
@@ -105,8 +108,8 @@ class TaskQueue {
   std::size_t open_expiries_ = 0;
   std::optional<Clock> clock_;
   base::Time poll_at_ = base::kNever;  // while the runner is not ready
-  // Steps cancel, drop and retry tasks without telling the relay, so it looks at all of them in
-  // turn after each change.
+  // The state of the sweep. Steps cancel, drop and retry tasks without telling the relay, so it
+  // looks at all of them in turn after each change.
   std::uint64_t changes_ = 0;
   std::size_t unswept_ = 0;
   OutboxId sweep_from_{};

@@ -27,54 +27,55 @@ class TaskTurns {
   base::Time next_time() const { return order_.begin()->first.first; }
 
   void add(std::string_view entity, OutboxId id, base::Time time) {
-    auto place = lines_.find(entity);
-    if (place == lines_.end()) place = lines_.emplace(entity, Line{{}, {}, ++last_ticket_}).first;
-    Line& line = place->second;
-    unlist(line);
-    base::check(line.tasks.emplace(time, id).second, "a task waits once");
-    list(line);
+    auto place = queues_.find(entity);
+    if (place == queues_.end())
+      place = queues_.emplace(entity, Queue{{}, base::Time::min(), ++last_ticket_}).first;
+    Queue& queue = place->second;
+    unlist(queue);
+    base::check(queue.tasks.emplace(time, id).second, "a task waits once");
+    list(queue);
   }
 
   void remove(std::string_view entity, OutboxId id, base::Time time) {
-    const auto place = lines_.find(entity);
-    base::check(place != lines_.end(), "an entity with a waiting task has a line");
-    Line& line = place->second;
-    unlist(line);
-    base::check(line.tasks.erase({time, id}) == 1, "only a waiting task is removed");
-    if (line.tasks.empty())
-      lines_.erase(place);
+    const auto place = queues_.find(entity);
+    base::check(place != queues_.end(), "an entity with a waiting task has a queue");
+    Queue& queue = place->second;
+    unlist(queue);
+    base::check(queue.tasks.erase({time, id}) == 1, "only a waiting task is removed");
+    if (queue.tasks.empty())
+      queues_.erase(place);
     else
-      list(line);
+      list(queue);
   }
 
   /// Sends the entity's remaining tasks, if it has any, behind those of the others.
   void end_turn(std::string_view entity, base::Time now) {
-    const auto place = lines_.find(entity);
-    if (place == lines_.end()) return;
-    Line& line = place->second;
-    unlist(line);
-    line.last_turn = std::max(now, line.last_turn);
-    line.ticket = ++last_ticket_;
-    list(line);
+    const auto place = queues_.find(entity);
+    if (place == queues_.end()) return;
+    Queue& queue = place->second;
+    unlist(queue);
+    queue.last_turn = std::max(now, queue.last_turn);
+    queue.ticket = ++last_ticket_;
+    list(queue);
   }
 
  private:
   using Rank = std::pair<base::Time, std::uint64_t>;
-  struct Line {
+  struct Queue {
     std::set<std::pair<base::Time, OutboxId>> tasks;
     base::Time last_turn;
-    std::uint64_t ticket;  // orders the lines with equal times
+    std::uint64_t ticket;  // the tie-breaker between equal times
 
     Rank rank() const { return {std::max(tasks.begin()->first, last_turn), ticket}; }
   };
 
-  void list(const Line& line) { order_.emplace(line.rank(), line.tasks.begin()->second); }
-  void unlist(const Line& line) {
-    if (!line.tasks.empty()) order_.erase(line.rank());
+  void list(const Queue& queue) { order_.emplace(queue.rank(), queue.tasks.begin()->second); }
+  void unlist(const Queue& queue) {
+    if (!queue.tasks.empty()) order_.erase(queue.rank());
   }
 
-  std::map<std::string, Line, std::less<>> lines_;  // by entity
-  std::map<Rank, OutboxId> order_;                  // has the first task of each line
+  std::map<std::string, Queue, std::less<>> queues_;  // by entity
+  std::map<Rank, OutboxId> order_;                    // the first task of each queue
   std::uint64_t last_ticket_ = 0;
 };
 

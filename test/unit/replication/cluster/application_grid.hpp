@@ -24,8 +24,9 @@ using entities::Event;
 using entities::Outcome;
 
 struct HeldTasks final : entities::TaskRunner {
-  bool start(const entities::TaskAttempt& /*attempt*/, OnResult on_result) override {
+  bool start(const entities::TaskAttempt& attempt, OnResult on_result) override {
     ++starts;
+    if (on_start) on_start(attempt, on_result);
     running.push_back(std::move(on_result));
     return true;
   }
@@ -35,6 +36,7 @@ struct HeldTasks final : entities::TaskRunner {
 
   std::vector<OnResult> running;
   int starts = 0;
+  std::function<void(const entities::TaskAttempt&, const OnResult&)> on_start;
 };
 
 /// Agent "x" is an application whose handlers take 1 ms on the clock of their box.

@@ -11,5 +11,6 @@
 #include "progress_scenarios.hpp"
 #include "replication_scenarios.hpp"
 #include "resharding_scenarios.hpp"
+#include "task_scenarios.hpp"
 #include "time_scenarios.hpp"
 #include "version_scenarios.hpp"

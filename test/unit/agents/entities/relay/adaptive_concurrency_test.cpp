@@ -150,6 +150,19 @@ TEST_P(TaskLoad, ABurstEndsThoughEightShardsShareTheWorker) {
   EXPECT_LE(worker->attempts, 1200U);
 }
 
+// Two attempts of each shard barely fit into the timeout, so the shards mistake the load of the
+// others for an outage.
+TEST_P(TaskLoad, ABurstEndsThoughAStreamOfNewTasksKeepsFreeingItsRetries) {
+  while (shards.size() < 4) shards.emplace_back(worker);
+  worker->computation = 200ms;
+  add(400, "page");
+  for (std::size_t second = 0; second < 600 && worker->done["page"].size() < 400; ++second) {
+    shards[second % 4].act("icon-" + std::to_string(second), {.tasks = {{"work", "[]"}}});
+    run_for(1s);
+  }
+  EXPECT_EQ(worker->done["page"].size(), 400U);
+}
+
 TEST_P(TaskLoad, AStatedConcurrencyStaysAsItIs) {
   shards[0].shard.application->task().is_adaptive = false;
   worker->down = {"mail"};
