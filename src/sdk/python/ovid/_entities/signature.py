@@ -58,6 +58,8 @@ class Signature:
     with a default at the end. The constructor raises TypeError for an invalid declaration.
     """
 
+    keeps_marks = False  # The arguments have JSON whose type is known only later.
+
     def __init__(self, function: Callable[..., Any], label: str, has_result: bool,
                  is_task: bool = False, may_await: bool = False) -> None:
         self.label, self._is_task = label, is_task
@@ -245,7 +247,7 @@ class Signature:
                      else self.bind((), plain, skip))
         except TypeError as error:
             raise InvalidCall(str(error)) from None
-        values, has_marks = [], MARK in text
+        values, has_marks = [], MARK in text and not self.keeps_marks
         for name, form, default in self.parameters[skip:]:
             value = given[name] if name in given else from_json(default or "")
             try:

@@ -9,6 +9,7 @@ from .._entities.refusal_classes import class_names, revived
 from .._entities.task import Refused
 from .._values.codec import DecodeError
 from .._values.json_form import MISMATCHES, Form, from_json, to_json
+from .._values.unset import MARK, drop_marks
 from .journal import Outcome
 
 _REASON_BYTES_MAX = 4096  # A box cuts the refusal of a call to the same size.
@@ -67,6 +68,9 @@ def _hidden(name: str) -> Callable[[Callable[..., None]], Handler]:
 def REPLY(_: object, outcome: Any, position: int, label: str) -> None: ...
 
 
+REPLY.signature.keeps_marks = True
+
+
 @_hidden("#timeout")
 def TIMEOUT(_: object, position: int, label: str) -> None: ...
 
@@ -106,7 +110,11 @@ def value_of(outcome: Outcome, form: Form) -> Any:
     if type(plain := outcome["result"]) is form.exact:
         return plain
     try:
-        return form.read(from_json(to_json(plain)) if type(plain) in (list, dict) else plain)
+        if type(plain) in (list, dict):
+            plain = from_json(text := to_json(plain))
+            if MARK in text and not form.has_models:  # Earlier code has returned a model.
+                drop_marks(plain)
+        return form.read(plain)
     except MISMATCHES as error:
         raise DecodeError(f"{form.label} that is stored does not fit its annotation: {error}"
                           ) from None
