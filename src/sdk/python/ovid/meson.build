@@ -3,7 +3,7 @@ subpackages = {
   '_base': ['call_errors', 'coverage', 'errors', 'features', 'importing', 'named_modules',
     'ownership', 'package', 'source', 'step'],
   '_values': ['annotations', 'changes', 'codec', 'conversion', 'copying', 'defaults', 'describe',
-    'json_form', 'models', 'peer', 'times', 'unset'],
+    'json_form', 'model_keys', 'models', 'peer', 'times', 'unset'],
   '_entities': ['entity', 'entity_step', 'entity_type', 'event_loop', 'exemptions', 'fake',
     'hazards', 'hooks', 'outside', 'refusal_classes', 'signature', 'table', 'taint', 'task'],
   '_workflows': ['await_places', 'journal', 'module_variables', 'outcomes', 'replay',

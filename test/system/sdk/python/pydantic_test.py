@@ -2,11 +2,14 @@
 import dataclasses
 import importlib
 import json
+import os
+import shutil
 import sys
 import uuid
+import warnings
 from datetime import datetime, time
 from decimal import Decimal
-from typing import Generic, Literal, TypeVar
+from typing import Annotated, Generic, Literal, TypeVar
 from zoneinfo import ZoneInfo
 
 import ovid
@@ -14,9 +17,11 @@ import pytest
 from ovid._clients.request import request_of
 from ovid._entities.signature import InvalidCall
 from ovid._native import End
+from ovid._values.changes import Storage, warn_in_python
 from ovid._values.json_form import Form
-from ovid._values.unset import MARK
-from support import LONG, ROOT
+from ovid._values.unset import MARK, unmarked
+from random_models import IMPORTS, Models
+from support import LONG, ROOT, TIMEOUT
 from support.stack import SITE, require_stack
 
 if LONG:
@@ -293,3 +298,304 @@ def test_an_open_workflow_of_each_level_survives_new_optional_fields(load, level
         changed = load(source.replace('name="made"', f'name="made", {argument}'))
         error = changed.decoding_error("Edit", "k", state, 1, None)
         assert not error if is_equal else "other arguments" in error
+
+
+PLACES = """
+seen = {}  # by place: the latest value that has arrived there
+
+@ovid.task(timeout=1)
+def echo(task: ovid.Task, value: Outer) -> Outer: return value
+
+class Store(ovid.Entity):
+    field: Outer | None = None
+    rows: ovid.Table[int, Outer]
+
+    @ovid.public
+    def put(self, value: Outer) -> Outer:
+        self.field, self.rows[1] = value, value.model_copy(deep=True)
+        self.send(Store.take, "other", value)
+        self.run(echo, value).then(self.take)
+        return value
+
+    @ovid.public
+    def remind(self, value: Outer) -> None:
+        self.after(1, self.take, value)
+
+    @ovid.public
+    def forget(self, value: Outer) -> None:
+        self.cancel(self.take, value)
+        self.cancel(echo, value)
+
+    def take(self, value: Outer) -> Outer:
+        seen["handler"] = value
+        return value
+
+class Flow(ovid.Workflow):
+    @ovid.public
+    async def begin(self, value: Outer) -> Outer:
+        seen["start"] = value
+        seen["signal"] = await self.receive(self.give, timeout=600)
+        seen["task's result"] = await self.run(echo, value)
+        seen["call's result"] = await self.call(Store.take, "k", value)
+        return value
+
+    @ovid.signal
+    def give(self, value: Outer) -> Outer: return value
+"""
+SEEDS = range(200 if LONG else 20)
+
+
+def application_of(load, source):
+    load(source + PLACES)
+    return sys.modules["app"]
+
+
+def generated(load, seed):
+    """Returns an application, and some values for it that pydantic has accepted."""
+    models = Models(seed)
+    print(models.source)
+    app = application_of(load, models.source)
+    return app, [app.Outer.model_validate_json(json.dumps(models.draw())) for _ in range(3)]
+
+
+def contents(value, fields=lambda model: model.model_fields_set):
+    """Returns what must come back of a value: its classes, its values, and some names of fields."""
+    if isinstance(value, pydantic.BaseModel):
+        return type(value), contents(dict(value), fields), fields(value)
+    if dataclasses.is_dataclass(value):
+        return type(value), contents({each.name: getattr(value, each.name)
+                                      for each in dataclasses.fields(value)}, fields)
+    if isinstance(value, dict):
+        return {key: contents(each, fields) for key, each in value.items()}
+    if isinstance(value, (list, tuple)):
+        return type(value), [contents(each, fields) for each in value]
+    return type(value), value
+
+
+def values(value):
+    return contents(value, lambda _: None)
+
+
+def through_storage(app, value):
+    """Returns what each place in the first row of the manual's table gives back."""
+    store, flow = ovid.Sandbox(app.Store, "k"), ovid.Sandbox(app.Flow, "k")
+    store.call(app.Store.put, value)
+    found = {"field": store.state.field, "table": store.state.rows[1], "send": store.sends[0][2],
+             "entity's task": store.tasks[0][1]}
+    store.finish(app.echo, value)
+    flow.call(app.Flow.begin, value)
+    flow.call(app.Flow.give, value)
+    found["workflow's task"] = flow.tasks[0][1]
+    flow.finish(app.echo, value)
+    found["call"] = flow.calls[0][2]
+    flow.answer(app.Store.take, "k", value)
+    assert values(flow.result(app.Flow.begin)) == values(value)
+    return found | app.seen
+
+
+@pytest.fixture
+def caught():
+    """The texts of the warnings so far."""
+    with warnings.catch_warnings():
+        warnings.simplefilter("always")
+        texts = []
+        warnings.showwarning = lambda text, kind, *_: (
+            kind is RuntimeWarning and texts.append(str(text)))
+        yield texts
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_any_model_comes_back_from_storage_as_it_was(load, caught, seed):
+    app, drawn = generated(load, seed)
+    for value in drawn:
+        found = through_storage(app, value)
+        assert len(found) == 11
+        for place, each in found.items():
+            assert contents(each) == contents(value), place
+    assert all("clients do not get" in each for each in caught)
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_any_model_passes_between_a_client_and_a_handler(load, seed):
+    def given(model):  # A client also sends the defaults that come from functions.
+        return {name for name in model.model_fields_set if name not in type(model).model_fields
+                or type(model).model_fields[name].default_factory in (None, list)}
+
+    def sent(model):
+        return {name for name, each in type(model).model_fields.items() if not each.exclude}
+
+    app, drawn = generated(load, seed)
+    signature = app.Store.put._ovid_handler.signature
+    for value in drawn:
+        request = request_of(app.Store.put, "k", [value], {})
+        assert contents(signature.decode(request.body)[0], given) == contents(value, given)
+        result = signature.encode_result(value)
+        assert MARK not in result and len(json.loads(result)) == len(
+            sent(value) | (value.model_extra or {}).keys())
+        assert values(signature.decode_result(result)) == values(value)
+
+
+@pytest.mark.parametrize("seed", SEEDS)
+def test_any_model_is_the_argument_of_a_timer_and_cancels_it(load, caught, seed):
+    app, drawn = generated(load, seed)
+    for value in drawn:
+        store = ovid.Sandbox(app.Store, "k")
+        store.call(app.Store.put, value)
+        store.call(app.Store.remind, value)
+        assert values(store.timers[0][2]) == values(value)
+        store.call(app.Store.forget, value)
+        assert store.timers == store.tasks == []
+
+
+RECEIPT = IMPORTS + """
+class Outer(BaseModel):
+    user_name: str = Field(validation_alias="userName")
+    cents: Decimal = Field(Decimal(0), validation_alias=AliasPath("price", 0))
+    coupon: str = Field("", min_length=4)
+    note: str | None = None
+"""
+
+
+def test_a_model_is_stored_as_json_that_pydantic_and_so_earlier_releases_read(load):
+    Outer = application_of(load, RECEIPT).Outer
+    assert Form(Outer).write(Outer(userName="a")) == {
+        "userName": "a", "price": ["0"], "note": None, MARK: "cents note"}
+
+
+def test_a_client_sends_aliases_and_valid_values_and_gets_names(load):
+    signature = application_of(load, RECEIPT).Store.put._ovid_handler.signature
+    [value] = signature.decode('[{"userName": "a", "price": [1234.000000000000000001]}]')
+    result = signature.encode_result(value)
+    assert json.loads(result) == {"user_name": "a", "cents": "1234.000000000000000001",
+                                  "coupon": "", "note": None}
+    assert signature.decode_result(result).model_fields_set == {*json.loads(result)}
+    given, returned = signature.parameters[0].form.schema, signature.result.schema_for_client()
+    assert (given["required"], returned["required"]) == (["userName"], ["user_name"])
+    assert given["x-ovid-type"] != returned["x-ovid-type"]
+    assert returned["properties"].keys() == json.loads(result).keys()
+    for wrong in '{"user_name": "a"}', '{"userName": "a", "coupon": ""}':
+        with pytest.raises(InvalidCall):
+            signature.decode(f"[{wrong}]")
+
+
+def test_an_invalid_value_is_blamed_and_not_an_alias_or_a_default(load):
+    Outer = application_of(load, RECEIPT).Outer
+    with pytest.raises(ValueError, match="^Outer.note: "):
+        Form(Outer).write(Outer(userName="a").model_copy(update={"note": 1}))
+
+
+def test_an_equal_model_with_an_invalid_default_cancels_whichever_fields_are_set(load, caught):
+    app = application_of(load, RECEIPT)
+    store = ovid.Sandbox(app.Store, "k")
+    for method in app.Store.put, app.Store.remind:
+        store.call(method, app.Outer(userName="a"))
+    store.call(app.Store.forget, app.Outer(userName="a", note=None))
+    assert store.timers == store.tasks == []
+
+
+def test_checksums_and_timers_keep_the_keys_that_0_8_0_has_written(load):
+    app = application_of(load, IMPORTS + "class Outer(BaseModel):\n"
+                         "    size: int = Field(5, validation_alias='Size')")
+    signature, arguments, released = app.echo.signature, [app.Outer(Size=5)], '[{"size":5}]'
+    assert next(signature.journal_forms(arguments, {})) == released
+    assert signature.timer_form(arguments, {}, warns=False) == released
+    assert signature.task_form(arguments, {}) == '[{"Size":5}]'
+    assert released in map(unmarked, signature.task_forms(arguments, {}))
+
+
+def test_a_stored_default_opens_after_its_field_has_got_a_validator():
+    class Customer(pydantic.BaseModel):
+        id: uuid.UUID = pydantic.Field(default_factory=uuid.uuid4)
+        email: Annotated[str | None, pydantic.AfterValidator(str.lower)] = None
+
+    old = uuid.uuid4()
+    customer = Form(Customer).read({"id": str(old), "email": None, MARK: "id email"})
+    assert (customer.id, customer.email, customer.model_fields_set) == (old, None, set())
+
+
+@pytest.mark.parametrize("source, make", [
+    ("time: AwareDatetime = Field(default_factory=lambda: datetime.now())", "Outer()"),
+    ("a: int = 0; b: int = 0\n    @model_validator(mode='after')\n    def one(self):\n"
+     "        assert len(self.model_fields_set) == 1\n        return self", "Outer(a=1)"),
+    ("sizes: list[int] = Field([], max_length=1); name: str = Field('', min_length=1)",
+     "(lambda made: made.sizes.append(1) or made)(Outer())"),
+], ids=["varying default", "validator of set fields", "changed default"])
+def test_an_unset_field_that_validation_would_reject_keeps_its_value(load, source, make):
+    app = application_of(load, f"{IMPORTS}class Outer(BaseModel):\n    {source}")
+    value = eval(make, vars(app))
+    for place, each in through_storage(app, value).items():
+        assert contents(each) == contents(value), place
+
+
+def test_the_models_in_a_set_may_have_aliases_and_invalid_defaults(load, caught):
+    app = application_of(load, RECEIPT.replace("Outer(BaseModel", "Item(BaseModel, frozen=True")
+                         + "class Outer(BaseModel):\n    items: set[Item]")
+    value = app.Outer(items=[{"userName": "a"}, {"userName": "b", "coupon": "SAVE"}])
+    store = ovid.Sandbox(app.Store, "k")
+    assert {*map(repr, store.call(app.Store.put, value).items)} == {
+        *map(repr, store.state.field.items)} == {*map(repr, value.items)}
+    with Storage(lambda: 7, warn_in_python):
+        Form(app.Outer).write(value)
+    assert len(caught) == 1 and "items[*] has unset fields, which come back as set" in caught[0]
+
+
+def test_a_dataclass_of_pydantic_may_have_aliases_and_invalid_defaults():
+    @pydantic.dataclasses.dataclass
+    class Receipt:
+        cents: int = pydantic.Field(validation_alias="amount", gt=0)
+        coupon: str = pydantic.Field("", min_length=4)
+
+    form, plain = Form(Receipt), {"cents": 1, "coupon": ""}
+    assert form.write(Receipt(amount=1)) == plain and form.read(plain) == Receipt(amount=1)
+    for wrong in {"cents": 0}, {"coupon": "a"}:
+        with pytest.raises(ValueError):
+            form.read(plain | wrong)
+
+
+@pytest.mark.parametrize("field", [
+    "int = Field(exclude=True)", "Annotated[int, AfterValidator(lambda each: each * 2)]"])
+def test_a_model_that_its_own_json_cannot_restore_is_not_stored(load, field):
+    app = application_of(load, f"{IMPORTS}class Outer(BaseModel):\n    size: {field}")
+    with pytest.raises(TypeError, match="Outer.size"):
+        ovid.Sandbox(app.Store, "k").call(app.Store.put, app.Outer(size=1))
+
+
+UNSEEN = RECEIPT + """
+    line_count: int = Field(1, serialization_alias="lineCount")
+    item: str = Field("", alias="itemName")
+    @computed_field
+    @property
+    def total(self) -> int: return 1
+"""
+
+
+def test_a_result_warns_of_what_clients_do_not_get(load, caught):
+    app = application_of(load, UNSEEN)
+    store = ovid.Sandbox(app.Store, "k")
+    store.call(app.Store.take, app.Outer(userName="a"))
+    assert caught == []
+    store.call(app.Store.put, app.Outer(userName="a"))
+    assert [each.partition(", which")[0] for each in caught] == [
+        "Store.put: the result has the serialization alias lineCount of Outer.line_count",
+        "Store.put: the result has the computed field Outer.total"]
+
+
+def test_a_service_keeps_unset_fields_and_logs_what_clients_do_not_get(load, service, monkeypatch):
+    monkeypatch.setenv("PYTHONPATH", os.path.dirname(pydantic.__path__[0]))
+    app = application_of(load, UNSEEN + """
+class Round(ovid.Workflow):
+    @ovid.public
+    async def begin(self, value: Outer) -> list[str]:
+        value = await self.call(Store.take, "k", await self.run(echo, value))
+        return sorted(value.model_fields_set)
+""")
+    shutil.copy(app.__file__, service.directory)
+    service.configure(ovid.cluster(app, n=1).toml)
+    service.start_all()
+    value = app.Outer(userName="a", note=None)
+    with ovid.Client(service.directory / service.file) as client:
+        it = client.application("app").with_options(wait=TIMEOUT)
+        it.call(app.Round.begin, "k", value)
+        assert it.result(app.Round.begin, "k") == ["note", "user_name"]
+        assert values(it.call(app.Store.put, "k", value)) == values(value)
+    service.await_log("the computed field Outer.total", box="app1")

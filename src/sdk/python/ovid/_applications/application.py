@@ -54,7 +54,8 @@ def _described_method(method: Handler) -> dict[str, Any]:
     return described if method.access == Access.INTERNAL else described | {
         "parameters": [{"name": name, "schema": schema}
                        for name, schema in method.signature.schema()["properties"].items()],
-        "result": method.signature.result.schema, "description": description_of(method.function)}
+        "result": method.signature.result.schema_for_client(),
+        "description": description_of(method.function)}
 
 
 def _described_type(kind: EntityType) -> dict[str, Any]:
@@ -235,6 +236,8 @@ class Application:
                 raise InvalidCall(f"{missing} {method if kind else type_name}; if it was renamed, "
                                   "keep its stored name with @ovid.stored_as")
             values = handler.signature.decode(arguments)
+            if not reply_to:
+                handler.warn_of_result(self.warn)
             with storage_of(environment, None if is_query else self.warn):
                 text, after, changes = isolated(step, functools.partial(
                     kind.run, handler, values, step, state, self._old(version), read, self.version))

@@ -12,8 +12,7 @@ from .._applications.application import Application
 from .._clients.request import check_idempotency_key, refuse_options, request_of
 from .._entities.entity import E, Entity
 from .._entities.entity_step import handler_of
-from .._values.annotations import _fields, _has_fields, _parts, choices_of, resolve
-from .._values.changes import is_model
+from .._values.annotations import _fields, _has_fields, _parts, choices_of, is_model, resolve
 from .._values.conversion import _MAPS, Unresolved
 from .._workflows.workflow import Awaited, W
 from .world import P, is_lazy

@@ -13,7 +13,7 @@ from typing import Any
 from .._base.errors import write
 from .._base.step import StepError
 from .._native import Access, Question
-from .._values.changes import Storage, Warn
+from .._values.changes import CHANGED_VALUE, Storage, Warn
 from .._values.json_form import MISMATCHES, Form, to_json
 from .._values.unset import unmarked
 from .signature import MissingArgument, Signature
@@ -81,6 +81,11 @@ class Handler:
             return form.write(value)
         except MISMATCHES as error:
             raise TypeError(f"the result of {self.label}: {error}") from None
+
+    def warn_of_result(self, warn: Warn) -> None:
+        """Says what a client will miss in the result."""
+        for text in self.signature.result.unseen:
+            warn(CHANGED_VALUE, text)
 
     def reply(self, value: object, step: "Step") -> str:
         """Returns the JSON of what the step's caller gets."""

@@ -11,6 +11,7 @@ import types
 from typing import Literal, NamedTuple
 
 from .._base.package import DIRECTORY, is_authors_file
+from .._base.step import is_probing
 from .entity import Addressed
 from .taint import is_logging_name, is_only_logged
 
@@ -110,7 +111,8 @@ class Stack:
         return (any(_package_of(each) in ("logging", *_WAITING_PACKAGES) for each in self._called)
                 or any(is_logging_package(each) or is_logging_name(each)
                        or each.partition(".")[0] == "importlib" for each in self._libraries())
-                or bool(source and self._is_accepted(source)) or is_only_logged(self._own))
+                or bool(source and (is_probing.get() or self._is_accepted(source)))
+                or is_only_logged(self._own))
 
     def _comments(self) -> list[tuple[int, _Comment]]:
         return [(line, comment) for file, line in self._lines() for comment in _comments_in(file)]

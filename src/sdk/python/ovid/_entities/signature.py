@@ -177,7 +177,7 @@ class Signature:
                  for each in self.parameters]
         forms = [f"[{','.join(texts)}]"]
         # A default that is only compared deserves no warning.
-        with Storage(storage().level, unset=storage().unset):
+        with Storage(storage().level, unset=storage().unset, is_compared=storage().is_compared):
             while texts and unmarked(texts.pop()) == unmarked(
                     self.parameters[len(texts)].stored_default()):
                 forms.append(f"[{','.join(texts)}]")
@@ -188,10 +188,11 @@ class Signature:
         if not (named or self._has_defaults) and self.are_plain(values):
             yield to_json(values)
             return
-        forms = self.canonical_forms(values, named)
         if not self._has_records:
-            yield from reversed(forms)
+            yield from reversed(self.canonical_forms(values, named))
             return
+        with Storage(storage().level, storage().warn, is_compared=True):
+            forms = self.canonical_forms(values, named)
         for plain in without_defaults(self.decode(forms[0]), from_json(unmarked(forms[0])),
                                       is_former=storage().level() < MODELS_LEVEL):
             for count in reversed(range(len(forms))):
@@ -219,9 +220,12 @@ class Signature:
         Earlier code may have had fewer parameters, and a box cannot sort a dict that is stored as a
         list of pairs. Ovid 0.5.0 has stored 1 for the float 1.0, and has escaped all but ASCII.
         """
-        with without_zones(unset=storage().unset):
-            forms = [*self.canonical_forms(values, named),
-                     *self.canonical_forms(values, named, sorts=False), self.encode(values, named)]
+        forms = []
+        for is_compared in (False, True) if self._has_records else (False,):
+            with Storage(lambda: 0, unset=storage().unset, is_compared=is_compared):
+                forms += [*self.canonical_forms(values, named),
+                          *self.canonical_forms(values, named, sorts=False),
+                          self.encode(values, named)]
         return list(dict.fromkeys(
             forms + [each for each in map(escaped, forms) if len(each) <= JSON_BYTES_MAX]))
 
@@ -296,6 +300,6 @@ class Signature:
     def decode_result(self, text: str) -> Any:
         """Raises ValueError if the JSON does not fit."""
         try:
-            return self.result.read(from_json(text))
+            return self.result.read_as_client(from_json(text))
         except MISMATCHES as error:
             raise ValueError(f"the result of {self.label}: {error}") from None

@@ -346,6 +346,7 @@ class Sandbox(Generic[E]):
 
     def _step(self, handler: Handler, arguments: str) -> Any:
         step = Step(self._key, self._environment, handler.access == Access.QUERY, is_tested=True)
+        handler.warn_of_result(self._warn)
         try:
             with storage_of(self._environment, None if step.read_only else self._warn):
                 text, state, changes = isolated(step, functools.partial(

@@ -53,6 +53,27 @@ def _parts(hint: Any) -> tuple[Any, tuple[Any, ...]]:
     return _CONCRETE.get(origin, origin), typing.get_args(hint)
 
 
+@functools.cache
+def is_model(cls: Any) -> bool:
+    """Whether it is a model of any version of pydantic, which this never imports."""
+    return isinstance(cls, type) and any(
+        each.__name__ == "BaseModel" and each.__module__.startswith("pydantic.")
+        for each in cls.__mro__)
+
+
+@functools.cache
+def fields_of(cls: Any) -> dict[str, Any]:
+    """Returns the declarations of a model's or a dataclass's fields, and none for other classes."""
+    if is_model(cls):
+        return dict(cls.model_fields)
+    declared = dataclasses.fields(cls) if dataclasses.is_dataclass(cls) else ()
+    return {each.name: each for each in declared}
+
+
+def is_pydantic_dataclass(cls: Any) -> bool:
+    return dataclasses.is_dataclass(cls) and "__pydantic_fields__" in vars(cls)
+
+
 def _is_typed_dict(cls: Any) -> bool:
     """Unlike `typing.is_typeddict`, it also knows those of typing_extensions."""
     return isinstance(cls, type) and issubclass(cls, dict) and hasattr(cls, "__required_keys__")
@@ -69,7 +90,8 @@ def _fields(cls: Any) -> dict[str, Any]:
     fields = dataclasses.fields(cls)
     RECORDS[cls.__name__] = cls
     try:
-        inspect.signature(cls).bind(**{each.name: None for each in fields if each.init})
+        if not is_pydantic_dataclass(cls) or len(fields) < len(cls.__pydantic_fields__):
+            inspect.signature(cls).bind(**{each.name: None for each in fields if each.init})
     except TypeError as error:
         raise TypeError(f"cannot construct a {cls.__name__} from its fields: {error}") from None
     return {each.name: hints[each.name] for each in fields}

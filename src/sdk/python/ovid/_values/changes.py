@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 
 from .._base.errors import write
 from .._base.features import MODELS_LEVEL, ZONES_LEVEL
-from .annotations import _fields, _generic_of
+from .annotations import _fields, _generic_of, fields_of, is_model
 from .conversion import _FORMATS, _SCALARS, _SEQUENCES, can_read
 from .unset import Unset
 
@@ -29,13 +29,18 @@ class Storage:
 
     Ovid 0.5.0 cannot read a zone, and a client does not expect one: then `level` is below
     ZONES_LEVEL. Outside of any ``with``, everything is kept and nothing is reported.
+
+    `is_result` says that the values are results for a client, also those that are read.
+    `is_compared` says that their text must equal what earlier releases have written.
     """
 
-    __slots__ = ("level", "warn", "has_doubts", "_unset", "_token")
+    __slots__ = ("level", "warn", "is_result", "is_compared", "has_doubts", "_unset", "_token")
 
     def __init__(self, level: Callable[[], int], warn: Warn | None = None,
-                 unset: Unset | None = None) -> None:
+                 unset: Unset | None = None, *, is_result: bool = False,
+                 is_compared: bool = False) -> None:
         self.level, self.warn, self._unset = level, warn, unset
+        self.is_result, self.is_compared = is_result, is_compared
         self.has_doubts = False  # The value that is being written may come back changed.
 
     @property
@@ -58,6 +63,10 @@ def without_zones(warn: Warn | None = None, unset: Unset = Unset.IGNORED) -> Sto
     return Storage(lambda: 0, warn, unset)
 
 
+def for_client() -> Storage:
+    return Storage(lambda: 0, is_result=True)
+
+
 @functools.cache
 def log_once(_: str, text: str) -> None:
     """What a worker prints goes to the log of its box."""
@@ -73,23 +82,6 @@ class Change(NamedTuple):
     text: str
     is_equal: bool  # The fields keep their values, apart from a class or a zone.
     kind: str = CHANGED_VALUE
-
-
-@functools.cache
-def is_model(cls: Any) -> bool:
-    """Whether it is a model of any version of pydantic, which this never imports."""
-    return isinstance(cls, type) and any(
-        each.__name__ == "BaseModel" and each.__module__.startswith("pydantic.")
-        for each in cls.__mro__)
-
-
-@functools.cache
-def fields_of(cls: Any) -> dict[str, Any]:
-    """Returns the declarations of a model's or a dataclass's fields, and none for other classes."""
-    if is_model(cls):
-        return dict(cls.model_fields)
-    declared = dataclasses.fields(cls) if dataclasses.is_dataclass(cls) else ()
-    return {each.name: each for each in declared}
 
 
 def _members(value: Any) -> dict[str, Any]:

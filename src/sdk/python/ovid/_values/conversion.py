@@ -17,7 +17,8 @@ from typing import Any, NamedTuple
 from uuid import UUID
 
 from .annotations import (_UNIONS, _fields, _generic_of, _has_fields, _is_alias, _is_typed_dict,
-                          _mentions, _parts, _required_keys, resolve)
+                          _mentions, _parts, _required_keys, is_pydantic_dataclass, resolve)
+from .model_keys import construct_validated
 from .peer import Peer
 from .times import duration_of, duration_text
 from .unset import unmarked
@@ -594,6 +595,7 @@ def _constructor(cls: Any, dialect: Dialect) -> Callable[[dict[str, Any]], Any]:
     set_after_init = [name for name, each in getattr(cls, "__dataclass_fields__", {}).items()
                       if not each.init]
     is_typed_dict = _is_typed_dict(cls)
+    make = functools.partial(construct_validated, cls) if is_pydantic_dataclass(cls) else cls
 
     def field(name: str, value: Any) -> Any:
         try:
@@ -609,9 +611,9 @@ def _constructor(cls: Any, dialect: Dialect) -> Callable[[dict[str, Any]], Any]:
         try:
             values = {name: field(name, value) for name, value in fields.items()}
             if not set_after_init:
-                return cls(**values)
+                return make(**values)
             late = [(name, values.pop(name)) for name in set_after_init if name in values]
-            record = cls(**values)
+            record = make(**values)
             for name, value in late:
                 object.__setattr__(record, name, value)  # the class may be frozen
             return record
@@ -624,7 +626,8 @@ def _constructor(cls: Any, dialect: Dialect) -> Callable[[dict[str, Any]], Any]:
         except TypeError as error:
             raise ValueError(str(error)) from None
 
-    if is_typed_dict or [(name, inspect.Parameter.POSITIONAL_OR_KEYWORD) for name in readers] != [
+    if is_typed_dict or make is not cls or [
+            (name, inspect.Parameter.POSITIONAL_OR_KEYWORD) for name in readers] != [
             (name, each.kind) for name, each in inspect.signature(cls).parameters.items()]:
         return construct
     # The usual object has exactly the fields. For any other, `construct` knows what to do.

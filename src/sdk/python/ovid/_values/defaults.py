@@ -6,10 +6,11 @@ import itertools
 from collections.abc import Callable, Iterator
 from typing import Any, NamedTuple
 
-from .changes import fields_of, is_model
+from .annotations import fields_of, is_model
 from .conversion import _to_json, _writer
 from .json_form import _ENTITIES
-from .models import constant_default, stored_fields, without_root
+from .model_keys import stored_fields, without_root
+from .models import constant_default
 from .unset import unmarked
 
 _GUESSES_MAX = 256
@@ -63,7 +64,9 @@ class _Pruning:
         if (root := without_root(record)) is not record:
             return self.apply(root, plain, False)
         kept = plain.copy()
-        for name, key in stored_fields(record, plain):
+        for name, (key, *deeper) in stored_fields(record.__class__, plain):
+            if deeper or key != name and not is_model(record.__class__):
+                continue  # Released checksums have a dataclass's field if it has an alias.
             if self._is_omitted(record, name, is_former):
                 del kept[key]
             else:

@@ -21,11 +21,13 @@ from decimal import Decimal
 from typing import Any
 
 from .._base.features import ZONES_LEVEL
-from .annotations import _UNIONS, _fields, _has_fields, _is_typed_dict, _parts, _required_keys
-from .changes import CHANGED_VALUE, changes, is_model, storage, warn_of_changes, without_zones
+from .annotations import (_UNIONS, _fields, _has_fields, _is_typed_dict, _parts, _required_keys,
+                          is_model)
+from .changes import CHANGED_VALUE, changes, for_client, storage, warn_of_changes
 from .conversion import (_FORMATS, _MAPS, _SCALARS, _SEQUENCES, Dialect, Reader, Writer,
                          _has_marker, _json_writer, _plain, _read_formatted, _reader, _structured,
                          _to_json, _writer)
+from .model_keys import result_schema, unseen_by_clients
 from .models import Model, model_schema
 from .times import ZONED, zone_suffixes, zoned_time
 
@@ -165,8 +167,11 @@ class Form:
         self.exact = origin if origin in _SCALARS - {float} else None  # needs no conversion
         self.has_times = datetime in classes or bool(models)
         self.has_decimals = Decimal in classes or bool(models)
-        self.has_models = bool(models)
+        self.has_models, self._models = bool(models), models
         self.has_records = any(map(_ENTITIES.is_record, classes))
+        # These are the warnings for a form of results.
+        self.unseen = [f"{label} {text}" for each in classes if _ENTITIES.is_record(each)
+                       for text in unseen_by_clients(each)]
         self.read: Reader = _reader(hint, _ENTITIES)
         self._write = _writer(hint, _ENTITIES)
         self._is_float = origin is float
@@ -192,8 +197,15 @@ class Form:
     def write_for_client(self, value: Any) -> Any:
         if type(value) is self.exact:
             return value
-        with without_zones():
+        with for_client():
             return self.write(value)
+
+    def schema_for_client(self) -> Any:
+        return result_schema(self.schema, self._models)
+
+    def read_as_client(self, plain: Any) -> Any:
+        with for_client():
+            return self.read(plain)
 
     def canonical(self, plain: Any, sorts: bool = True) -> Any:
         """Returns the JSON of the same value, with its dicts sorted if `sorts`."""

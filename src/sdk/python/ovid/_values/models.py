@@ -1,17 +1,23 @@
 """Converts the models of pydantic 2 through their own methods, so Ovid never imports pydantic."""
+import contextlib
 import dataclasses
+import functools
+import itertools
 import json
-import typing
+import sys
 import zlib
-from collections import deque
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Container, Iterator, Sequence
 from datetime import datetime
 from decimal import Decimal
-from typing import Any
+from typing import Any, NamedTuple
 from urllib.parse import quote
 
-from .annotations import _generic_of
-from .changes import changes, fields_of, is_model, storage
+from .._base.step import probing
+from .annotations import _generic_of, is_model
+from .changes import Storage, changes, storage
+from .model_keys import (Path, at, classes_within, default_of, hints_of, is_literal, jsonable,
+                         keys_of, records_in, rekey, remove, stored_fields, unread_keys,
+                         visit_records)
 from .times import ZONED, zoned_time
 from .unset import MARK, Unset, unset_keys
 
@@ -19,6 +25,13 @@ from .unset import MARK, Unset, unset_keys
 _SUBSCHEMAS = ("items", "prefixItems", "additionalProperties", "propertyNames", "anyOf", "oneOf",
                "allOf", "not", "contentSchema")
 _SUBSCHEMA_MAPS = ("properties", "patternProperties")
+_Field = tuple[type, str]
+
+
+class _Place(NamedTuple):
+    record: int  # its position in `records_in`
+    key: str
+    field: _Field
 
 
 def constant_default(field: Any) -> Any:
@@ -28,50 +41,58 @@ def constant_default(field: Any) -> Any:
     return dataclasses.MISSING if callable(factory) else field.default
 
 
-def without_root(value: Any) -> Any:
-    """A RootModel has the JSON of its only field."""
-    while getattr(type(value), "__pydantic_root_model__", False):
-        value = value.root
-    return value
+def _has_default(record: Any, name: str, plain: Any, calls_functions: bool) -> bool:
+    """Whether the field, which has this JSON, is unset and still has its default."""
+    field = keys_of(record.__class__)[name].field
+    if name in getattr(record, "model_fields_set", ()) or (
+            _has_function(field) and not calls_functions):
+        return False
+    if is_model(record.__class__) and not field.default_factory and _is_scalar(plain) and (
+            field.validate_default or record.model_config.get("validate_default")):
+        return True
+    return not any(changes(default_of(field, record), getattr(record, name)))
 
 
-def stored_fields(record: Any, plain: Any) -> Iterator[tuple[str, str]]:
-    """Yields the name of each field that the record's JSON has, and its key there."""
-    for name, field in fields_of(record.__class__).items() if type(plain) is dict else ():
-        if (alias := getattr(field, "serialization_alias", name)) in plain:
-            yield name, alias
-        elif name in plain:
-            yield name, name
+def _is_scalar(plain: Any) -> bool:
+    """Unlike a list, a scalar cannot change while its field stays unset."""
+    return type(plain) not in (dict, list)
 
 
-def _models_in(value: Any, plain: Any) -> list[tuple[Any, dict[str, Any]]]:
-    """Returns each model with its object in the value's JSON. Those in a set have no position."""
-    found, pairs = [], [(value, plain)]
-    for value, plain in pairs:
-        parts: Iterable[tuple[Any, Any]]
-        if isinstance(value := without_root(value), (list, tuple, deque)):
-            parts = zip(value, plain) if type(plain) is list else ()
-        elif type(plain) is not dict:
-            continue
-        elif isinstance(value, dict):
-            parts = (((each, plain[key]) for key, each in value.items())
-                     if value.keys() == plain.keys() else zip(value.values(), plain.values()))
-        else:
-            parts = ((getattr(value, name, None), plain[key])
-                     for name, key in stored_fields(value, plain))
-            if is_model(value.__class__):
-                found.append((value, plain))
-        pairs += [each for each in parts if type(each[1]) in (dict, list)]
-    return found
+def _has_function(field: Any) -> bool:
+    """Such a default may be another one at the next call, or on another machine."""
+    return callable(field.default_factory) and not isinstance(field.default_factory, type)
+
+
+def _is_tag(field: Any, plain: Any) -> bool:
+    """Whether a union may choose its member by this field."""
+    return is_literal(getattr(field, "annotation", None) or getattr(field, "type", None), plain)
+
+
+def _marked_name(name: str, path: Path) -> str:
+    return name if path[1:] else str(path[0])
+
+
+def _marked_fields(model: Any, members: dict[str, Any]) -> Iterator[tuple[str, str]]:
+    """Yields the name of each field in a model's JSON, and what a mark calls it."""
+    for name, path in stored_fields(model.__class__, members) if is_model(model.__class__) else ():
+        yield name, _marked_name(name, path)
 
 
 def _marked(outer: Any, plain: Any) -> Any:
     """Adds the marks in place."""
-    for model, members in _models_in(outer, plain):
-        given = model.model_fields_set
-        if unset := [key for name, key in stored_fields(model, members) if name not in given]:
+    for model, members in records_in(outer, plain, is_dump=False):
+        if unset := [key for name, key in _marked_fields(model, members)
+                     if name not in model.model_fields_set]:
             members[MARK] = " ".join(key if key.isidentifier() else quote(key) for key in unset)
     return plain
+
+
+def _apply_marks(outer: Any, plain: Any) -> Any:
+    for model, members in records_in(outer, plain, is_dump=False):
+        if (unset := unset_keys(members)) and is_model(model.__class__):
+            model.model_fields_set.difference_update(
+                name for name, key in _marked_fields(model, members) if key in unset)
+    return outer
 
 
 def _has_marks(plain: Any) -> bool:
@@ -90,26 +111,41 @@ def _without_marks(plain: Any, keeps_nulls: bool) -> Any:
             for key, each in plain.items() if key != MARK and not (each is None and key in unset)}
 
 
-def _without_unset(outer: Any, plain: Any, keeps_tags: bool) -> Any:
-    """Returns a copy without the unset fields that have their defaults.
-
-    A *tag* is a field with a Literal, by which a union may choose its member.
-    """
-    plain = json.loads(json.dumps(plain))
-    for model, members in _models_in(outer, plain):
-        for name, key in list(stored_fields(model, members)):
-            field = fields_of(model.__class__)[name]
-            is_tag = keeps_tags and typing.get_origin(field.annotation) is typing.Literal
-            if not (is_tag or name in model.model_fields_set) and _has_default(model, name, field):
-                del members[key]
-    return plain
+def _copy(plain: Any) -> Any:
+    return json.loads(json.dumps(plain))
 
 
-def _has_default(model: Any, name: str, field: Any) -> bool:
-    """A function may return another default on the server, so only a class is called."""
-    factory = field.default_factory
-    default = factory() if isinstance(factory, type) else constant_default(field)
-    return not any(changes(default, getattr(model, name)))
+def _drop_defaults(needs_mark: bool, cls: Any, members: dict[str, Any]) -> None:
+    """Removes the members that are defaults, or may have come from a function, apart from tags."""
+    unset = unset_keys(members)
+    for name, path in reversed(list(stored_fields(cls, members))):
+        field, plain = keys_of(cls)[name].field, at(members, path)
+        if _is_tag(field, plain) or needs_mark and is_model(cls) and (
+                _marked_name(name, path) not in unset):
+            continue
+        if (_has_function(field) and _is_scalar(plain)
+                or _without_marks(plain, keeps_nulls=True) == jsonable(default_of(field))):
+            remove(members, path)
+
+
+def _drop_echoes(model: Any) -> None:
+    """A field under a key that validation overlooks would also come back as an extra."""
+    for name, keys in keys_of(model.__class__).items():
+        for key in {name, keys.written} & model.model_extra.keys():
+            if model.model_extra[key] == jsonable(getattr(model, name)):
+                del model.model_extra[key]
+                model.model_fields_set.discard(key)
+
+
+def _fewest(fields: list[_Field], suffices: Callable[[set[_Field]], bool]) -> set[_Field]:
+    """Returns a subset that still suffices. It tries to spare the first fields first."""
+    needed, parts = set(fields), [fields]
+    while parts:
+        if len(part := parts.pop()) < len(needed) and suffices(needed.difference(part)):
+            needed.difference_update(part)
+        elif middle := len(part) // 2:
+            parts += part[middle:], part[:middle]
+    return needed
 
 
 def _patched(plain: Any, dumped: Any, patch: Callable[[Any, Any], Any]) -> Any:
@@ -134,8 +170,52 @@ def _with_zone(plain: Any, _: object) -> Any:
         return plain
 
 
+class _Draft(NamedTuple):
+    """A dump of a model, from which the candidates for its JSON are made."""
+
+    model: Any
+    dump: Any
+    by_alias: bool
+    is_rekeyed: bool = False  # Its fields move to the keys that validation reads.
+
+    def defaults(self, keeps_tags: bool, calls_functions: Callable[[Any], bool]) -> list[_Place]:
+        """Returns the fields that validation would fill in as they are, the outer ones first."""
+        return [_Place(index, key, (record.__class__, name))
+                for index, (record, members) in enumerate(records_in(self.model, self.dump))
+                for name, (key, *_) in stored_fields(record.__class__, members)
+                if _has_default(record, name, members[key], calls_functions(members[key])) and not (
+                    keeps_tags and _is_tag(keys_of(record.__class__)[name].field, members[key]))]
+
+    def unset_defaults(self, keeps_tags: bool) -> list[_Place]:
+        """Returns what a client leaves out: only fields of the models that could have marks."""
+        models = {id(members) for record, members in records_in(self.model, self.dump, False)
+                  if is_model(record.__class__)}
+        records = records_in(self.model, self.dump)
+        return [each for each in self.defaults(keeps_tags, lambda _: False)
+                if id(records[each.record][1]) in models]
+
+    def plain(self, unset: Unset, omitted: Sequence[_Place] = (), by_name: bool = False) -> Any:
+        plain = self.dump
+        if omitted or self.is_rekeyed or unset is Unset.MARKED:
+            plain = _copy(plain)
+        records = records_in(self.model, plain) if omitted or self.is_rekeyed else []
+        for index, key, _ in omitted:
+            records[index][1].pop(key, None)
+        for record, members in records if self.is_rekeyed else ():
+            rekey(record.__class__, members, by_name)
+        return _marked(self.model, plain) if unset is Unset.MARKED else plain
+
+    def is_overlooked(self) -> bool:
+        """Whether validation would overlook a field. That may pass, while it has its default."""
+        return not self.is_rekeyed and any(unread_keys(record.__class__, members)
+                                           for record, members in records_in(self.model, self.dump))
+
+
 class Model:
     """Reads and writes one class of models.
+
+    What is stored is JSON that pydantic itself accepts, if there is any, so earlier releases can
+    read it. Of those it is the one that they have written, since checksums and timers depend on it.
 
     `digits_of` returns the text of a number that is being read, or None. `write_time` returns the
     text of a time.
@@ -148,9 +228,53 @@ class Model:
                             "dataclass")
         self._cls, self._digits_of, self._write_time = cls, digits_of, write_time
 
+    @functools.cached_property
+    def _has_one_way_aliases(self) -> bool:
+        return any(not keys.reads(keys.written)
+                   for each in classes_within(self._cls) for keys in keys_of(each).values())
+
     def read(self, plain: Any) -> Any:
+        return self._read_result(plain) if storage().is_result else self._read_stored(plain)
+
+    def _read_stored(self, plain: Any) -> Any:
         try:
-            return self._restored(plain) if _has_marks(plain) else self._validated(plain)
+            return self._restored(plain)
+        except Exception:  # A validator may raise anything for a default.
+            if _has_marks(plain):
+                with contextlib.suppress(Exception):
+                    return _apply_marks(self._with_defaults(plain, needs_mark=True), plain)
+            raise
+
+    def _read_result(self, plain: Any) -> Any:
+        """A result has all fields, and does not say which of them are defaults."""
+        def writes_back(model: Any) -> bool:
+            return any(each.plain(Unset.IGNORED, by_name=True) == plain
+                       for each in self._drafts(model))
+
+        keyed, models, errors = _copy(plain), [], []
+        if self._has_one_way_aliases:
+            visit_records(self._cls, keyed, rekey)
+        for has_defaults in False, True:
+            try:
+                models.append(self._with_defaults(keyed, needs_mark=False) if has_defaults
+                              else self._restored(keyed))
+                if writes_back(models[-1]):
+                    return models[-1]
+            except Exception as error:
+                errors.append(error)
+        if not models:
+            raise errors[0]
+        return models[0]  # The server may have other fields.
+
+    def _restored(self, plain: Any) -> Any:
+        try:
+            if not _has_marks(plain):
+                return self._validated(plain)
+            try:
+                outer = self._validated(_without_marks(plain, keeps_nulls=True))
+            except ValueError:  # A field may be None only while unset, as in `name: str = None`.
+                outer = self._validated(_without_marks(plain, keeps_nulls=False))
+            return _apply_marks(outer, plain)
         except ValueError as error:
             if not hasattr(error, "errors"):
                 raise
@@ -158,16 +282,32 @@ class Model:
             path = "".join(f".{each}" for each in first["loc"])
             raise ValueError(f"{self._cls.__name__}{path:.200}: {first['msg']}") from None
 
-    def _restored(self, plain: Any) -> Any:
-        try:
-            outer = self._validated(_without_marks(plain, keeps_nulls=True))
-        except ValueError:  # A field may be None only while it is unset, as in `name: str = None`.
-            outer = self._validated(_without_marks(plain, keeps_nulls=False))
-        for model, members in _models_in(outer, plain):
-            if unset := unset_keys(members):
-                model.model_fields_set.difference_update(
-                    name for name, key in stored_fields(model, members) if key in unset)
+    @probing()
+    def _with_defaults(self, plain: Any, needs_mark: bool) -> Any:
+        """Validates the JSON without its defaults. Those from functions are only converted."""
+        visit_records(self._cls, given := _copy(plain),
+                      functools.partial(_drop_defaults, needs_mark))
+        outer = self._validated(_without_marks(given, keeps_nulls=True))
+        for record, members in records_in(outer, plain, is_dump=False):
+            given_names: set[str] = getattr(record, "model_fields_set", set())
+            for name, path in stored_fields(record.__class__, members):
+                field, stored = keys_of(record.__class__)[name].field, at(members, path)
+                if name not in given_names and _has_function(field) and (
+                        _is_scalar(stored) and stored != jsonable(getattr(record, name))):
+                    vars(record)[name] = self._converted(stored, record, name)
+                given_names.add(name)
         return outer
+
+    def _converted(self, stored: Any, record: Any, name: str) -> Any:
+        """Reads a scalar as the type of the field's new default, or else as its annotation."""
+        def read_as(hint: Any) -> Any:
+            root = sys.modules["pydantic"].RootModel[hint]
+            return Model(root, self._digits_of, self._write_time)._validated(stored).root
+
+        try:
+            return read_as(type(getattr(record, name)))
+        except ValueError:
+            return read_as(hints_of(record.__class__)[name])
 
     def _validated(self, plain: Any) -> Any:
         """The JSON of pydantic has no zones, and its numbers are floats."""
@@ -177,48 +317,108 @@ class Model:
             if (zoned := _patched(plain, None, _with_zone)) == plain:
                 raise
             return self._cls.model_validate(zoned)
+        for record, _ in records_in(model, plain, False) if self._has_one_way_aliases else ():
+            if is_model(record.__class__) and record.model_extra:
+                _drop_echoes(record)
         if self._digits_of(plain) is None:
             return model
-        exact = _patched(plain, self._dumped(model, "python", True), lambda number, each: (
+        dumped = self._dumped(model, "python", True)
+        for record, members in records_in(model, dumped) if self._has_one_way_aliases else ():
+            rekey(record.__class__, members)
+        exact = _patched(plain, dumped, lambda number, each: (
             isinstance(each, Decimal) and self._digits_of(number) or number))
         return model if exact == plain else self._cls.model_validate_json(json.dumps(exact))
 
     def _dumped(self, model: Any, mode: str, by_alias: bool) -> Any:
-        return model.model_dump(mode=mode, by_alias=by_alias, round_trip=True, warnings=False)
+        try:
+            return model.model_dump(mode=mode, by_alias=by_alias, round_trip=True, warnings=False)
+        except TypeError:
+            if mode == "json":
+                raise
+            return None  # The models in a set would become dicts.
 
+    @probing()
     def write(self, model: Any) -> Any:
         """Returns the first JSON that comes back as an equal model. Raises ValueError."""
         if not isinstance(model, _generic_of(self._cls)):
             raise ValueError(f"expected {self._cls.__name__}, not {model!r:.40}")
-        errors = []
-        for each in self._candidates(model, storage().unset):
-            try:
-                return self._checked(model, each)
-            except ValueError as error:
-                errors.append(error)
-        raise errors[0]
+        place, errors = storage(), list[Exception]()
 
-    def _candidates(self, model: Any, unset: Unset) -> Iterator[Any]:
+        def fits(plain: Any, is_lenient: bool = False) -> bool:
+            try:
+                json.dumps(plain, allow_nan=False)
+                self._compare(model, (self._read_stored if is_lenient else self._restored)(plain))
+            except Exception as error:  # A validator may raise anything for a default.
+                errors.append(error)
+                return False
+            return True
+
+        error = None
+        for draft, plain, is_lenient in self._candidates(model, place, fits):
+            if fits(plain, is_lenient):
+                return draft.plain(Unset.IGNORED, by_name=True) if place.is_result else plain
+            if draft.by_alias and not (is_lenient or draft.is_overlooked() and error):
+                error = errors[-1]  # This one is the least likely to blame an alias or a default.
+        assert error
+        raise error
+
+    def _drafts(self, model: Any) -> Iterator[_Draft]:
+        first: list[Any] = []
         for by_alias in True, False:  # An alias may be only for writing.
             plain = self._dumped(model, "json", by_alias)
-            zoned = _patched(plain, self._dumped(model, "python", by_alias), self._zoned_text)
-            for each in [plain] if zoned == plain else [zoned, plain]:
-                if unset is Unset.OMITTED:
-                    yield _without_unset(model, each, keeps_tags=False)
-                    yield _without_unset(model, each, keeps_tags=True)
-                yield _marked(model, each) if unset is Unset.MARKED else each
+            if first[-1:] != [plain]:
+                zoned = _patched(plain, self._dumped(model, "python", by_alias), self._zoned_text)
+                dumps = [plain] if zoned == plain else [zoned, plain]
+                first = first or dumps
+                yield from (_Draft(model, each, by_alias) for each in dumps)
+        if self._has_one_way_aliases:
+            yield from (_Draft(model, each, by_alias=True, is_rekeyed=True) for each in first)
+
+    def _candidates(self, model: Any, place: Storage,
+                    fits: Callable[[Any], bool]) -> Iterator[tuple[_Draft, Any, bool]]:
+        """Yields JSON with its draft, and whether only `_with_defaults` can read it."""
+        unset, groups, tried = place.unset, [self._drafts(model)], list[_Draft]()
+        if self._has_one_way_aliases and not (unset is Unset.IGNORED or place.is_compared):
+            # A field that is overlooked would come back unset.
+            drafts = sorted(self._drafts(model), key=_Draft.is_overlooked)
+            groups = [iter([*each]) for _, each in itertools.groupby(drafts, _Draft.is_overlooked)]
+        for group in groups:
+            start = len(tried)
+            for draft in group:
+                tried.append(draft)
+                for keeps_tags in (False, True) if unset is Unset.OMITTED else ():
+                    yield draft, draft.plain(unset, draft.unset_defaults(keeps_tags)), False
+                yield draft, draft.plain(unset), False
+            for draft in tried[start:]:
+                yield draft, self._without_invalid_defaults(draft, unset, fits), False
+        for draft in tried if unset is Unset.MARKED or place.is_result else ():
+            if not draft.is_overlooked():
+                yield draft, draft.plain(Unset.MARKED), True
+
+    def _without_invalid_defaults(self, draft: _Draft, unset: Unset,
+                                  fits: Callable[[Any], bool]) -> Any:
+        """Leaves out no more than it must, so that equal models have the same JSON."""
+        # A mark can keep a scalar that a function has returned.
+        defaults = draft.defaults(
+            True, lambda plain: unset is not Unset.MARKED or not _is_scalar(plain))
+
+        def without(fields: Container[_Field]) -> Any:
+            return draft.plain(unset, [each for each in defaults if each.field in fields])
+
+        fields = list(dict.fromkeys(each.field for each in defaults))
+        if unset is Unset.OMITTED or not fits(without(fields)):
+            return without(fields)
+        return without(_fewest(fields, lambda subset: fits(without(subset))))
 
     def _zoned_text(self, plain: Any, value: Any) -> Any:
         is_time = type(plain) is str and isinstance(value, datetime)
         return text if is_time and (text := self._write_time(value)).endswith("]") else plain
 
-    def _checked(self, model: Any, plain: Any) -> Any:
-        json.dumps(plain, allow_nan=False)
-        for path, text, is_equal, _ in changes(model, self.read(plain), self._cls.__name__):
+    def _compare(self, model: Any, copy: Any) -> None:
+        for path, text, is_equal, _ in changes(model, copy, self._cls.__name__):
             if not is_equal:
                 raise ValueError(f"{path} {text}")
             storage().has_doubts = True
-        return plain
 
 
 def model_schema(cls: Any) -> dict[str, Any]:

@@ -78,7 +78,7 @@ class WorkflowType(EntityType):
         """
         marked = {name: each for name, each in self.fields.items() if MARK in each.default}
         for name, field in marked.items():
-            with contextlib.suppress(ValueError):  # No such run has a default that needs its mark.
+            with contextlib.suppress(Exception):  # No such run has a default that needs its mark.
                 field.form.read(from_json(default := unmarked(field.default)))
                 self.fields[name] = field._replace(default=default)
         return {name: from_json(each.default) for name, each in marked.items()}
