@@ -76,6 +76,13 @@ double protocol_seconds(base::Duration duration) {
   return std::chrono::duration<double>(duration).count();
 }
 
+/// A double has no more than the microseconds of a date. If each library rounded the rest by
+/// itself, a timer in a search could see a time just before its date.
+double protocol_date(base::Duration unix_time) {
+  using namespace std::chrono;
+  return duration<double>(floor<microseconds>(unix_time)).count();
+}
+
 /// A value that is out of range stays so, but cannot overflow.
 base::Duration protocol_duration(double seconds) {
   const double clamped = std::clamp(seconds, -1.0, protocol_seconds(entities::kDelayMax) + 1);
@@ -326,7 +333,7 @@ void write_handle_request(std::string& to, const entities::HandlerInput& input) 
   }
   to += fmt::format(
       R"(,"state_version":{},"now":{:.9f},"unix_time":{:.9f},"level":{},"choices":[]}})",
-      state ? state->version : 0, protocol_seconds(time.elapsed), protocol_seconds(time.unix_time),
+      state ? state->version : 0, protocol_seconds(time.elapsed), protocol_date(time.unix_time),
       level);
 }
 
@@ -415,7 +422,7 @@ nlohmann::json attempt_request(const entities::TaskAttempt& attempt,
   for (const entities::Resumption& each : attempt.resumptions)
     request["resumptions"].push_back({{"calls", each.calls}, {"fakes", each.fakes}});
   request["now"] = protocol_seconds(time.elapsed);
-  request["unix_time"] = protocol_seconds(time.unix_time);
+  request["unix_time"] = protocol_date(time.unix_time);
   return request;
 }
 

@@ -106,9 +106,10 @@ func After[E, A any](ctx *Context, d time.Duration, method func(*E, *Context, A)
 	ctx.setTimer(method, args, &seconds)
 }
 
-// At is like [After], for a date. One that has passed is due at once.
+// At is like [After], for a date, which it rounds up to a microsecond. One that has passed is due at
+// once.
 func At[E, A any](ctx *Context, date time.Time, method func(*E, *Context, A) error, args A) {
-	After(ctx, date.Sub(ctx.Now()), method, args)
+	After(ctx, ctx.until(date), method, args)
 }
 
 // Cancel removes the timer with this method and these arguments, if there is one. For a task, use
@@ -383,6 +384,11 @@ func (done *effects) check() error {
 		}
 	}
 	return nil
+}
+
+// until rounds the date up to the resolution of Now, so that its timer sees no earlier time.
+func (c *Context) until(date time.Time) time.Duration {
+	return date.Add(time.Microsecond - 1).Truncate(time.Microsecond).Sub(c.Now())
 }
 
 func unixTime(seconds float64) time.Time {

@@ -485,7 +485,7 @@ func (c *WorkflowContext) Sleep(d time.Duration) error {
 
 // SleepUntil is like [WorkflowContext.Sleep], for a date. One that has passed is due at once.
 func (c *WorkflowContext) SleepUntil(date time.Time) error {
-	return c.sleep(func() time.Duration { return date.Sub(c.step.Now()) })
+	return c.sleep(func() time.Duration { return c.step.until(date) })
 }
 
 func (c *WorkflowContext) sleep(delay func() time.Duration) error {

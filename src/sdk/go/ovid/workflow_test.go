@@ -264,6 +264,17 @@ func TestAwaitsHaveTheirTypesAndNameTheirLines(t *testing.T) {
 	}
 }
 
+func TestASleepDoesNotEndBeforeADateWithNanoseconds(t *testing.T) {
+	due := time.Unix(90, 400)
+	s, err := startJob(func(j *Job, ctx *WorkflowContext) error {
+		err := ctx.SleepUntil(due)
+		j.Status = fmt.Sprint(ctx.Now().Before(due))
+		return err
+	})
+	succeed(t, err, s.Advance(2*time.Minute))
+	expect(t, "an early end", s.State.Status, "false")
+}
+
 func TestTheErrorsOfAwaitsMayBeWrapped(t *testing.T) {
 	s, err := startJob(func(j *Job, ctx *WorkflowContext) error {
 		var lost GaveUp

@@ -292,7 +292,8 @@ export class Sandbox {
 
   #nextStep() {
     const now = this.#now / 1e9;
-    const inputs = { now, unixTime: 1.7e9 + now, random: this.#random, names, isTested: true };
+    const unixTime = 1.7e9 + Math.floor(this.#now / 1e3) / 1e6; // A box gives whole microseconds.
+    const inputs = { now, unixTime, random: this.#random, names, isTested: true };
     installGuards();
     return new Step(this.#key, inputs);
   }

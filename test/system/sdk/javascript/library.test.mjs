@@ -437,6 +437,29 @@ test("mistakes in a class are named", () => {
   assert.equal(new ovid.Sandbox(Fine, "a").call.go(), null);
 });
 
+test("a timer sees its date, at whatever fraction of a microsecond it was set", () => {
+  const due = new Date(1700000060000);
+  class Alarm extends ovid.Entity {
+    seen = 0;
+    set() {
+      this.after(due, this.ring);
+    }
+    ring() {
+      this.seen = new Date(this.unixTime * 1000).getTime();
+    }
+    read() {
+      return this.seen;
+    }
+  }
+  for (let divisor = 1; divisor < 30; divisor++) {
+    const sandbox = new ovid.Sandbox(Alarm, "a");
+    sandbox.advance(2 / divisor);
+    sandbox.call.set();
+    sandbox.advance(60);
+    assert.equal(sandbox.call.read(), due.getTime());
+  }
+});
+
 test("a sandbox runs where performance.now is read-only, as in Node.js 18", () => {
   const program = `import * as ovid from "${LIBRARY}";
     Object.defineProperty(Object.getPrototypeOf(performance), "now", { writable: false });

@@ -28,6 +28,12 @@ TEST(WorkerMessages, ARequestKeepsEveryCharacterOfItsStrings) {
   EXPECT_EQ(request["unix_time"], 1.8e9);
 }
 
+TEST(WorkerMessages, UnixTimeHasWholeMicroseconds) {
+  std::string line;
+  write_handle_request(line, {{}, {}, {base::Duration(1'800'000'000'123'456'789), {}}});
+  EXPECT_EQ(nlohmann::json::parse(line)["unix_time"], 1'800'000'000.123456);
+}
+
 TEST(WorkerMessages, OnlyAnOutcomeThatExceedsTheLimitsIsRejectedUnparsed) {
   const entities::Schema schema{{{"Box", "Box"}}};
   const entities::Event event{entities::Event::Cause::Timer};

@@ -172,7 +172,7 @@ class Addressed:
     @property
     def unix_time(self) -> float:
         """Seconds since 1970, for dates. It is constant during a step, and may jump."""
-        return self._ovid.check("unix_time", changes_state=False)(Question.UNIX_TIME, 0) / 1e9
+        return self._ovid.check("unix_time", changes_state=False)(Question.UNIX_TIME, 0) / 10**9
 
     @property
     def random(self) -> Random:
