@@ -62,7 +62,7 @@ class Transaction {
   base::Duration now(Partition partition);
   /// Returns the same without asking. A deadline may count from it only if the time is fresh.
   base::Duration stale_now(Partition partition);
-  /// Returns a date for operators, without asking.
+  /// Returns Unix time without asking, so it may be stale.
   base::Duration unix_time() const { return access_->peek_time().unix_time; }
   /// Returns the first of `count` new sequence numbers.
   std::uint64_t take_sequences(Partition partition, std::uint64_t count);

@@ -17,8 +17,10 @@ SendOrder decide_send(const ShardRecords& records, const Message& send) {
   return send.version > records.host().version ? SendOrder::LaterVersion : SendOrder::Next;
 }
 
-bool follows_parked_send(const ShardRecords& records, const Message& message) {
-  return records.first(queue_of(message)).has_value();
+bool follows_parked_send(const ShardRecords& records, const Message& message,
+                         std::uint64_t arrival) {
+  const auto first = records.first(queue_of(message));
+  return first && sequence_in(first->key) < arrival;
 }
 
 bool may_retry(const ShardRecords& records, const Parked& parked) {

@@ -22,8 +22,9 @@ enum class SendOrder : std::uint8_t {
 };
 SendOrder decide_send(const ShardRecords& records, const Message& send);
 
-/// Returns whether an offered event has to queue behind a parked one of its sender.
-bool follows_parked_send(const ShardRecords& records, const Message& message);
+/// Returns whether an event has to queue behind an earlier one of its sender that is parked.
+bool follows_parked_send(const ShardRecords& records, const Message& message,
+                         std::uint64_t arrival = kJustArrived);
 /// Returns whether the search for parked events should try this one, once it is first in its queue.
 bool may_retry(const ShardRecords& records, const Parked& parked);
 

@@ -19,7 +19,6 @@
 #include "agents/entities/workflows/history_store.hpp"
 #include "core/agent/callers.hpp"
 #include "core/base/check.hpp"
-#include "core/base/match.hpp"
 
 namespace ovid::entities {
 namespace {

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "agents/entities/host/decisions.hpp"
 #include "agents/entities/host/open_tasks.hpp"
 #include "agents/entities/host/replies.hpp"
 #include "agents/entities/host/shard_step.hpp"
@@ -37,7 +38,7 @@ class Forecast {
   void add_timer(std::string_view index) {
     const Event event = timer_in(indexed_key(Space::Timer, index));
     if (event.method != kAdmitMethod && event.method != kExpectMethod &&
-        !records_.table().first(queue_of({.event = event, .from = event.entity})))
+        !follows_parked_send(records_, {.event = event, .from = event.entity}))
       add_event(event);
   }
 
@@ -68,7 +69,7 @@ class Forecast {
     if (message->number != received->second + 1 || message->version > records_.host().version)
       return true;
     ++received->second;
-    return records_.table().first(queue_of(*message)) || add_event(std::move(message->event));
+    return follows_parked_send(records_, *message) || add_event(std::move(message->event));
   }
 
   bool add_finish(const Finish& finish) {

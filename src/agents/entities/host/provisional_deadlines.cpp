@@ -129,7 +129,7 @@ base::Duration stamp_deadlines(ShardRecords& records) {
   records.agenda().stamps_at.reset();
   const table::Table& table = records.access().table();
   const std::string space = prefix_of(Space::Provisional);
-  base::Duration wait = base::Duration::max();
+  base::Duration wait = kNoDeadline;
   if (!records.access().has_fresh_time()) return table.first(space) ? kMovePollInterval : wait;
   DeadlineStamps stamps(records);
   for (std::string from; const auto entry = table.first(space, from);) {

@@ -127,7 +127,7 @@ class ReplyExpiry {
   const std::size_t bytes_before_;
   int writes_ = 0;
   int reads_ = 0;
-  base::Duration wait_ = base::Duration::max();
+  base::Duration wait_ = kNoDeadline;
 };
 
 }  // namespace

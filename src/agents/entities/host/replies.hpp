@@ -45,7 +45,7 @@ class KeyedCall {
 };
 
 /// Does a bounded part of the expiry that is due, at most once in a step of the host's timer.
-/// Returns the time until it has to be called again, or Duration::max() if there are no replies.
+/// Returns the time until it has to be called again, or kNoDeadline if there are no replies.
 base::Duration expire_replies(ShardRecords& records);
 
 /// Gives the replies of an image the lifetimes that they had left when it was taken, although the

@@ -1,5 +1,6 @@
 #include "agents/entities/host/retries.hpp"
 
+#include <bitset>
 #include <set>
 #include <string>
 #include <utility>
@@ -78,7 +79,7 @@ Retried retry_event(ShardStep& step, const std::string& key) {
     if (was_waiting) records.erase(key);
     records.put_parked(parked_key, parked);
   };
-  if (const auto first = records.first(queue_of(message)); first && first->key < parked_key) {
+  if (follows_parked_send(records, message, arrival)) {
     keep_parked();
     return Retried::Moved;
   }

@@ -17,8 +17,8 @@ namespace {
 
 /// Unix time stands still after the clocks were set back, and timers must fire nevertheless.
 constexpr base::Duration kHoldMax = std::chrono::seconds(1);
-/// A library gets Unix time as a double, and may round it to microseconds. So a stored date, and
-/// the time that its handler sees, can each be almost 1 µs too early.
+/// A library gets Unix time in whole microseconds, and as a double. So a stored date, and the time
+/// that its handler sees, can each be up to 1 µs too early.
 constexpr base::Duration kDateRounding = std::chrono::microseconds(2);
 
 /// The parked and the expected events of a workflow, as one of its events sees them. It borrows its
@@ -127,7 +127,8 @@ base::Duration time_until_due(const ShardRecords& records, const StoredTimer& ti
   // The date of a timer without a delay is the very time of its step, and needs no rounding.
   const bool has_reached_date = to_date == base::Duration() || to_date <= -kDateRounding;
   if (to_deadline > base::Duration() || has_reached_date) return to_deadline;
-  return std::min(to_date + kDateRounding, to_deadline + kHoldMax);
+  // The pauses grow, since Unix time may be standing still just before the date.
+  return std::min(std::max(to_date + kDateRounding, -to_deadline), to_deadline + kHoldMax);
 }
 
 std::optional<std::string> find_timeout(const ShardRecords& records, const EntityId& workflow) {

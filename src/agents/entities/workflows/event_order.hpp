@@ -32,8 +32,8 @@ Turn decide_turn(const ShardRecords& records, const Message& message, std::uint6
 bool follows_waiting_signal(const ShardRecords& records, const Event& event, std::uint64_t arrival);
 
 /// Returns the time until a timer is due, which is not positive if it is. `now` is the time of its
-/// partition. Past its deadline, a timer is *held* for a short while until Unix time has reached
-/// its date, since the two times come from different readings (docs/internals/time.md#dates).
+/// partition, for which the step must have asked. Past its deadline, a timer is *held* for a short
+/// while until Unix time has reached its date (docs/internals/time.md#dates).
 base::Duration time_until_due(const ShardRecords& records, const StoredTimer& timer,
                               base::Duration now);
 /// Returns the key of the workflow's `#timeout` timer, if it is set.

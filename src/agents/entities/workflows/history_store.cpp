@@ -135,8 +135,7 @@ base::Duration evict_histories(ShardRecords& records) {
   const std::size_t before = history_bytes(records.access().table());
   const auto used = [&] { return history_bytes(records.table()); };
   // The first test saves a copy of the table. A record counts less than twice its written bytes.
-  if (before + 2 * records.written_bytes() <= budget || used() <= budget)
-    return base::Duration::max();
+  if (before + 2 * records.written_bytes() <= budget || used() <= budget) return kNoDeadline;
   // Histories that are moving cannot be evicted, and better ones must not give way in their place.
   const bool awaits_move = before > budget && holds_moving_histories(records);
   const std::size_t target = awaits_move ? before
@@ -148,10 +147,10 @@ base::Duration evict_histories(ShardRecords& records) {
   evict_oldest(records, HistoryRank::Open, [&] {
     return is_over() && usage_of(records.table(), Space::Timeline).bytes > budget / 4;
   });
-  if (used() <= budget) return base::Duration::max();
+  if (used() <= budget) return kNoDeadline;
   evict_oldest(records, HistoryRank::Unsuccessful, is_over);
   evict_oldest(records, HistoryRank::Open, is_over);
-  if (used() <= budget) return base::Duration::max();
+  if (used() <= budget) return kNoDeadline;
   return awaits_move ? kMovePollInterval : kEvictionInterval;
 }
 

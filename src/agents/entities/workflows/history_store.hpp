@@ -26,7 +26,7 @@ void put_history(ShardRecords& records, const EntityId& workflow, const Workflow
 void erase_history(Transaction& records, const EntityId& workflow, const StoredState& state);
 
 /// Evicts histories, so that the step adds nothing beyond the budget. A shard that was over its
-/// budget before needs several steps. Returns the time until the next one, or the maximum.
+/// budget before needs several steps. Returns the time until the next one, or kNoDeadline.
 base::Duration evict_histories(ShardRecords& records);
 
 /// Erases the histories that have lost their workflows in a salvage, and rebuilds the index.
