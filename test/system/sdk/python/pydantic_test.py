@@ -519,9 +519,11 @@ def test_a_stored_default_opens_after_its_field_has_got_a_validator():
      "        assert len(self.model_fields_set) == 1\n        return self", "Outer(a=1)"),
     ("sizes: list[int] = Field([], max_length=1); name: str = Field('', min_length=1)",
      "(lambda made: made.sizes.append(1) or made)(Outer())"),
-], ids=["varying default", "validator of set fields", "changed default"])
+    ("pet: Cat | Dog; name: str = Field('', min_length=1)", "Outer(pet=Dog())"),
+], ids=["varying default", "validator of set fields", "changed default", "union without tags"])
 def test_an_unset_field_that_validation_would_reject_keeps_its_value(load, source, make):
-    app = application_of(load, f"{IMPORTS}class Outer(BaseModel):\n    {source}")
+    pets = "class Cat(BaseModel): lives: int = 9\nclass Dog(BaseModel): tricks: int = 0\n"
+    app = application_of(load, f"{IMPORTS}{pets}class Outer(BaseModel):\n    {source}")
     value = eval(make, vars(app))
     for place, each in through_storage(app, value).items():
         assert contents(each) == contents(value), place

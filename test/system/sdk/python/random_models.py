@@ -64,6 +64,8 @@ INVALID_DEFAULTS = [
     ("str | None", "None", [" a "], _validator("before", "value.strip()")),
     ("str | None", "None", ["A"], _validator("wrap", "handler(value).lower()")),
     ("str", "'Ann'", ["Bob"], _validator("after", "value.lower()")),
+    ("date | None", "None", ["2031-03-29"],
+     "@field_serializer('NAME')\ndef write_NAME(self, value): return str(value or '')"),
     # In early releases of pydantic, a plain validator has no JSON Schema of its own.
     ("Annotated[str | None, PlainValidator(lambda value: value.lower()), WithJsonSchema({})]",
      "None", ["A"]),

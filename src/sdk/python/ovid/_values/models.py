@@ -115,17 +115,30 @@ def _copy(plain: Any) -> Any:
     return json.loads(json.dumps(plain))
 
 
-def _drop_defaults(needs_mark: bool, cls: Any, members: dict[str, Any]) -> None:
-    """Removes the members that are defaults, or may have come from a function, apart from tags."""
+def _drop_defaults(fields: Container[_Field] | None, cls: Any, members: dict[str, Any]) -> None:
+    """Removes the members that are defaults, or may have come from a function, apart from tags.
+
+    Without `fields`, those that a mark names may go, and those of a dataclass.
+    """
     unset = unset_keys(members)
     for name, path in reversed(list(stored_fields(cls, members))):
         field, plain = keys_of(cls)[name].field, at(members, path)
-        if _is_tag(field, plain) or needs_mark and is_model(cls) and (
-                _marked_name(name, path) not in unset):
+        if _is_tag(field, plain) or ((cls, name) not in fields if fields is not None
+                                     else is_model(cls) and _marked_name(name, path) not in unset):
             continue
-        if (_has_function(field) and _is_scalar(plain)
-                or _without_marks(plain, keeps_nulls=True) == jsonable(default_of(field))):
+        if _has_function(field) and _is_scalar(plain) or _without_marks(plain, True) in (
+                jsonable(default_of(field)), _dumped_defaults(cls).get(name, dataclasses.MISSING)):
             remove(members, path)
+
+
+@functools.cache
+def _dumped_defaults(cls: Any) -> dict[str, Any]:
+    """Returns the defaults of a model as its own serializers write them."""
+    try:
+        return dict(cls.model_construct().model_dump(mode="json", by_alias=False, round_trip=True,
+                                                     warnings=False))
+    except Exception:  # It is a dataclass, or the user's code misses the required fields.
+        return {}
 
 
 def _drop_echoes(model: Any) -> None:
@@ -135,6 +148,13 @@ def _drop_echoes(model: Any) -> None:
             if model.model_extra[key] == jsonable(getattr(model, name)):
                 del model.model_extra[key]
                 model.model_fields_set.discard(key)
+
+
+def _omissions(fields: list[_Field]) -> Iterator[list[_Field]]:
+    """Yields the fields, and some subsets, since a union may choose its member by any default."""
+    yield fields
+    yield from ([each for each in fields if each != kept] for kept in fields)
+    yield from ([each] for each in fields)
 
 
 def _fewest(fields: list[_Field], suffices: Callable[[set[_Field]], bool]) -> set[_Field]:
@@ -242,7 +262,7 @@ class Model:
         except Exception:  # A validator may raise anything for a default.
             if _has_marks(plain):
                 with contextlib.suppress(Exception):
-                    return _apply_marks(self._with_defaults(plain, needs_mark=True), plain)
+                    return _apply_marks(self._with_defaults(plain, None), plain)
             raise
 
     def _read_result(self, plain: Any) -> Any:
@@ -254,17 +274,20 @@ class Model:
         keyed, models, errors = _copy(plain), [], []
         if self._has_one_way_aliases:
             visit_records(self._cls, keyed, rekey)
-        for has_defaults in False, True:
+        fields = [(cls, name) for cls in classes_within(self._cls) for name in keys_of(cls)]
+        for omitted in itertools.chain([None], _omissions(fields)):
             try:
-                models.append(self._with_defaults(keyed, needs_mark=False) if has_defaults
+                models.append(self._with_defaults(keyed, omitted) if omitted
                               else self._restored(keyed))
                 if writes_back(models[-1]):
                     return models[-1]
             except Exception as error:
                 errors.append(error)
+            if omitted and not errors:  # The server may have other fields, so none writes back.
+                break
         if not models:
             raise errors[0]
-        return models[0]  # The server may have other fields.
+        return models[0]
 
     def _restored(self, plain: Any) -> Any:
         try:
@@ -283,10 +306,9 @@ class Model:
             raise ValueError(f"{self._cls.__name__}{path:.200}: {first['msg']}") from None
 
     @probing()
-    def _with_defaults(self, plain: Any, needs_mark: bool) -> Any:
+    def _with_defaults(self, plain: Any, fields: Container[_Field] | None) -> Any:
         """Validates the JSON without its defaults. Those from functions are only converted."""
-        visit_records(self._cls, given := _copy(plain),
-                      functools.partial(_drop_defaults, needs_mark))
+        visit_records(self._cls, given := _copy(plain), functools.partial(_drop_defaults, fields))
         outer = self._validated(_without_marks(given, keeps_nulls=True))
         for record, members in records_in(outer, plain, is_dump=False):
             given_names: set[str] = getattr(record, "model_fields_set", set())
@@ -406,9 +428,11 @@ class Model:
             return draft.plain(unset, [each for each in defaults if each.field in fields])
 
         fields = list(dict.fromkeys(each.field for each in defaults))
-        if unset is Unset.OMITTED or not fits(without(fields)):
-            return without(fields)
-        return without(_fewest(fields, lambda subset: fits(without(subset))))
+        for start in [fields] if draft.is_overlooked() else _omissions(fields):
+            if fits(plain := without(start)):
+                return plain if unset is Unset.OMITTED else without(
+                    _fewest(start, lambda subset: fits(without(subset))))
+        return without(fields)
 
     def _zoned_text(self, plain: Any, value: Any) -> Any:
         is_time = type(plain) is str and isinstance(value, datetime)
