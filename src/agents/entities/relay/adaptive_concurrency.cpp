@@ -15,11 +15,10 @@ constexpr double kSlowStepMin = 1.0 / 8;
 constexpr std::uint32_t kOutageTimeouts = 3 * AdaptiveConcurrency::kFloor;
 /// The rest of the ceiling is reserved for new tasks.
 constexpr double kRetryShareMax = 3.0 / 4;
-/// An outage frees a later retry that has waited for so many timeouts. The attempts that a mistaken
-/// outage wastes then take a small part of the worker's time.
+/// An outage exempts a later retry once it has waited for at least so many timeouts.
 constexpr int kPeriodTimeouts = 32;
-/// The retries that one shard frees can make the others see an outage, and so on for ever. So all
-/// shards of a box free no later retry in the last timeouts of each period of its clock.
+/// The exempt retries of one shard can make the others see an outage, and so on for ever. So no
+/// shard exempts a later retry in the last timeouts of each period of the wall clock.
 constexpr int kQuietTimeouts = 4;
 
 }  // namespace
@@ -41,12 +40,12 @@ bool AdaptiveConcurrency::has_room(TaskClass task_class) const {
   const std::uint32_t running =
       task_class == TaskClass::TimedOutAgain ? later_retries_ : retries_.running - later_retries_;
   // An outage lowers the floor, so that an attempt can succeed if the load is to blame after all.
-  const std::uint32_t slots = retries_.slots() - (frees_retries_ ? 1 : 0);
+  const std::uint32_t slots = retries_.slots() - (exempts_retries_ ? 1 : 0);
   return running == 0 || retries_.running + overdue_.size() < slots;
 }
 
-bool AdaptiveConcurrency::is_freed(TaskClass task_class, base::Time due) const {
-  if (task_class == TaskClass::New || !frees_retries_ ||
+bool AdaptiveConcurrency::is_exempt(TaskClass task_class, base::Time due) const {
+  if (task_class == TaskClass::New || !exempts_retries_ ||
       retries_.running >= ceiling_ * kRetryShareMax)
     return false;
   if (task_class == TaskClass::TimedOutOnce) return true;
@@ -54,11 +53,13 @@ bool AdaptiveConcurrency::is_freed(TaskClass task_class, base::Time due) const {
     return (now_ - time) / timeout_ < kPeriodTimeouts;
   };
   const bool is_quiet =
-      now_.time_since_epoch() / timeout_ % kPeriodTimeouts >= kPeriodTimeouts - kQuietTimeouts;
+      wall_clock_ / timeout_ % kPeriodTimeouts >= kPeriodTimeouts - kQuietTimeouts;
   // A retry that has barely succeeded suggests that the worker is overloaded.
   if (is_quiet || (slow_retry_end_ && is_recent(*slow_retry_end_))) return false;
-  // First retries do not leave behind a retry that was due before them.
-  return due <= first_retry_start_ || !is_recent(due);
+  // A first retry must not overtake a later one that was due before it.
+  if (due <= first_retry_start_) return true;
+  // The waits double from round to round, so retries cannot keep up an overload that they cause.
+  return !is_recent(due) && now_ - due >= due - timeouts_since_;
 }
 
 std::optional<base::Time> AdaptiveConcurrency::awaits_until(OutboxId task) const {
@@ -78,7 +79,7 @@ void AdaptiveConcurrency::set_limit(Window& window, double limit) const {
 AdaptiveConcurrency::Slot AdaptiveConcurrency::begin(OutboxId task, std::uint32_t attempt,
                                                      base::Time now) {
   const TaskClass task_class = class_of(task);
-  base::check(has_room(task_class) || is_freed(task_class, base::Time::min()),
+  base::check(has_room(task_class) || is_exempt(task_class, base::Time::min()),
               "an attempt begins within its limit");
   Window& window = window_of(task_class);
   ++window.running;
@@ -101,7 +102,7 @@ void AdaptiveConcurrency::succeed(const Slot& slot, base::Time now) {
   new_evidence_.at_floor = 0;
   // A new task may use another provider, so its success does not show that the outage is over.
   if (slot.task_class != TaskClass::New) retry_evidence_.at_floor = 0;
-  frees_retries_ = false;
+  exempts_retries_ = false;
   if (slot.task_class != TaskClass::New && duration > timeout_ / 2) slow_retry_end_ = now;
   if (duration > timeout_ / 4) usual_duration_ = std::min(usual_duration_, duration);
   // A quick success shows that the worker has capacity to spare, for tasks of either class.
@@ -119,6 +120,7 @@ void AdaptiveConcurrency::succeed(const Slot& slot, base::Time now) {
 
 void AdaptiveConcurrency::time_out(const Slot& slot, base::Time now) {
   release(slot);
+  if (timed_out_.empty()) timeouts_since_ = now;
   timed_out_[slot.task] =
       slot.task_class == TaskClass::New ? TaskClass::TimedOutOnce : TaskClass::TimedOutAgain;
   // An attempt that a quick one has overtaken was not slowed by the load.
@@ -148,7 +150,7 @@ void AdaptiveConcurrency::look_for_outage(const Slot& slot, bool is_overtaken) {
   if (is_new)
     set_limit(new_, ceiling_);
   else
-    frees_retries_ = true;
+    exempts_retries_ = true;
 }
 
 bool AdaptiveConcurrency::note_exit(OutboxId task, std::uint32_t attempt) {
@@ -163,15 +165,16 @@ bool AdaptiveConcurrency::note_waiting(TaskClass task_class) {
   return window_of(task_class).limit < ceiling_ && !std::exchange(is_throttled_, true);
 }
 
-void AdaptiveConcurrency::update(bool has_new_tasks, base::Time now) {
+void AdaptiveConcurrency::update(bool has_new_tasks, base::Time now, base::Duration wall_clock) {
   now_ = now;
+  wall_clock_ = wall_clock;
   while (deadline() <= now) overdue_.pop_front();
   // A class without tasks has no successes that could raise its limit.
   if (!has_new_tasks && new_.running == 0) new_.limit = ceiling_;
   if (timed_out_.empty()) {
     retries_.limit = new_.limit;
     new_evidence_ = retry_evidence_ = {};
-    frees_retries_ = false;
+    exempts_retries_ = false;
   }
   is_throttled_ &= std::min(new_.limit, retries_.limit) < ceiling_;
   if (!is_throttled_) slow_step_ = 1;

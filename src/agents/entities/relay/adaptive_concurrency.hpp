@@ -7,7 +7,8 @@
 // A timeout may also mean that one task hangs, or that one of several providers is down. So the
 // tasks that have timed out before have a limit of their own, and leave slots for new ones. If
 // timeouts show an outage, every task gets its first attempt and its first retry without delay.
-// Later retries are freed too, but more carefully, since a task may need any number of them.
+// Later retries are exempt from the limit too, but more carefully, since a task may need any number
+// of them.
 //
 // Attempts reports the events, and TaskQueue asks what may start.
 
@@ -45,7 +46,7 @@ class AdaptiveConcurrency {
   /// A class of retries that runs no attempt has room, unless the other one has all their slots.
   bool has_room(TaskClass task_class) const;
   /// Returns whether an outage lets a task that has been due since `due` begin without room.
-  bool is_freed(TaskClass task_class, base::Time due) const;
+  bool is_exempt(TaskClass task_class, base::Time due) const;
   /// Returns until when a task waits for the late result of its attempt, if it does.
   std::optional<base::Time> awaits_until(OutboxId task) const;
   /// Returns whether a lowered limit has made a task wait, and the limits have yet to recover.
@@ -53,7 +54,7 @@ class AdaptiveConcurrency {
   cluster::TaskConcurrency limits() const;
   base::Time deadline() const { return overdue_.empty() ? base::kNever : overdue_.front().until; }
 
-  /// The task's class must have room, unless the task is freed.
+  /// The task's class must have room, unless the task is exempt.
   Slot begin(OutboxId task, std::uint32_t attempt, base::Time now);
   void succeed(const Slot& slot, base::Time now);
   void time_out(const Slot& slot, base::Time now);
@@ -65,7 +66,7 @@ class AdaptiveConcurrency {
   /// Notes that a task of this class waits for room. Returns whether throttling begins with that.
   bool note_waiting(TaskClass task_class);
   /// Call it before each round of starts, and at the deadline.
-  void update(bool has_new_tasks, base::Time now);
+  void update(bool has_new_tasks, base::Time now, base::Duration wall_clock);
 
  private:
   struct Window {
@@ -103,12 +104,15 @@ class AdaptiveConcurrency {
   base::Duration unloaded_duration_ = timeout_;  // of the latest success at the floor
   OutageEvidence new_evidence_;
   OutageEvidence retry_evidence_;
-  bool frees_retries_ = false;  // from an outage until the next success
+  bool exempts_retries_ = false;  // from an outage until the next success
   // The latest start of an attempt of the class TimedOutOnce.
   base::Time first_retry_start_ = base::Time::min();
   // The latest end of a retry that has needed over half of its timeout to succeed.
   std::optional<base::Time> slow_retry_end_;
-  base::Time now_{};  // of the latest update
+  base::Time timeouts_since_{};  // The time since which `timed_out_` has had tasks.
+  // The two clocks at the latest update.
+  base::Time now_{};
+  base::Duration wall_clock_{};
   // The shortest duration so far. A success is quick unless it takes much longer. Those below a
   // quarter of the timeout do not lower it, since they may have skipped the work.
   base::Duration usual_duration_ = timeout_ / 5 * 3;

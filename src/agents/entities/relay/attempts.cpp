@@ -15,24 +15,24 @@ void Attempts::hand_over(Partition partition, base::Duration drain_time) {
   abandon_at_ = box_.now();
 }
 
-Attempts::Entry& Attempts::add(OutboxId id, const TaskAttempt& attempt, TaskLine line) {
+Attempts::Entry& Attempts::add(OutboxId id, const TaskAttempt& attempt, ReadyQueueId queue) {
   const auto [place, is_new] =
-      entries_.emplace(id, Entry{attempt.id, attempt.name, attempt.number, line, box_.now()});
+      entries_.emplace(id, Entry{attempt.id, attempt.name, attempt.number, queue, box_.now()});
   base::check(is_new, "a task has one unsettled attempt");
   running_[attempt.name].insert(id);
-  ++usage_[attempt.name][line].running;
+  ++usage_[attempt.name][queue].running;
   return place->second;
 }
 
 bool Attempts::stop_running(OutboxId id, const Entry& entry) {
   if (running_[entry.name].erase(id) == 0) return false;
-  SlotUsage& usage = usage_[entry.name][entry.line];
-  base::check(usage.running > 0, "a line counts its running attempts");
+  SlotUsage& usage = usage_[entry.name][entry.queue];
+  base::check(usage.running > 0, "a queue counts its running attempts");
   usage = {usage.running - 1, box_.now() + (box_.now() - entry.began)};
   return true;
 }
 
-bool Attempts::start(OutboxId id, const TaskAttempt& attempt, TaskLine line,
+bool Attempts::start(OutboxId id, const TaskAttempt& attempt, ReadyQueueId queue,
                      const std::shared_ptr<AdaptiveConcurrency>& limit) {
   base::check(limits_[id.partition].running == base::kNever, "only a kept partition runs tasks");
   const TaskAttempt brief{attempt.id, {}, attempt.name, {}, attempt.number};
@@ -43,7 +43,7 @@ bool Attempts::start(OutboxId id, const TaskAttempt& attempt, TaskLine line,
     if (limit && limit->note_exit(id, brief.number)) (*all)->settled_.push_back(id);
   };
   if (!runner_->start(attempt, on_result)) return false;
-  Entry& entry = add(id, attempt, line);
+  Entry& entry = add(id, attempt, queue);
   entry.limit = limit;
   if (limit) entry.slot = limit->begin(id, attempt.number, box_.now());
   set_due(id, entry, box_.now() + attempt.timeout);

@@ -24,19 +24,19 @@
 
 namespace ovid::entities {
 
-/// The tasks of one function wait in lines, which share its slots equally. Retries have lines of
+/// The tasks of one function wait in queues, which share its slots. Retries have queues of
 /// their own, so neither they nor first attempts can starve the others.
-struct TaskLine {
+struct ReadyQueueId {
   TaskClass task_class = TaskClass::New;
   bool is_retry = false;
 
-  auto operator<=>(const TaskLine&) const = default;
+  auto operator<=>(const ReadyQueueId&) const = default;
 };
 
-/// What a line uses of its function's slots. The line with the least gets the next free slot.
+/// What a queue uses of its function's slots. The queue with the least gets the next free slot.
 struct SlotUsage {
   std::uint32_t running = 0;
-  /// The end of the latest attempt plus its duration. Lines that must share one slot therefore
+  /// The end of the latest attempt plus its duration. Queues that must share one slot therefore
   /// divide its time, and not its attempts.
   base::Time yields_until = base::Time::min();
 
@@ -57,7 +57,7 @@ class Attempts final : public cluster::Drain {
   bool can_start() const { return runner_->is_ready(); }
   /// Returns false if the runner makes this task wait. It must have no unsettled attempt.
   /// `limit` learns how the attempt ends, and is null if the function states its concurrency.
-  bool start(OutboxId id, const TaskAttempt& attempt, TaskLine line,
+  bool start(OutboxId id, const TaskAttempt& attempt, ReadyQueueId queue,
              const std::shared_ptr<AdaptiveConcurrency>& limit);
   /// Reports an attempt that could not even begin.
   void fail(OutboxId id, const TaskAttempt& attempt, std::string error);
@@ -72,7 +72,7 @@ class Attempts final : public cluster::Drain {
   bool is_reporting(OutboxId id) const { return contains(id) && entries_.at(id).result; }
   /// Returns the tasks with this name whose attempts have neither ended nor timed out.
   const std::set<OutboxId>& running(const std::string& name) { return running_[name]; }
-  SlotUsage usage(const std::string& name, TaskLine line) { return usage_[name][line]; }
+  SlotUsage usage(const std::string& name, ReadyQueueId queue) { return usage_[name][queue]; }
 
   void work(const cluster::TaskClaims& claims) override;
   base::Time deadline() const override;
@@ -84,7 +84,7 @@ class Attempts final : public cluster::Drain {
     std::string task_id;
     std::string name;
     std::uint32_t number;
-    TaskLine line;
+    ReadyQueueId queue;
     base::Time began;
     std::optional<TaskResult> result{};  // nullopt while it runs
     base::Time due = base::kNever;       // its timeout, or when the report is sent
@@ -100,7 +100,7 @@ class Attempts final : public cluster::Drain {
     base::Time reporting{};
   };
 
-  Entry& add(OutboxId id, const TaskAttempt& attempt, TaskLine line = {});
+  Entry& add(OutboxId id, const TaskAttempt& attempt, ReadyQueueId queue = {});
   /// Returns whether the attempt was running.
   bool stop_running(OutboxId id, const Entry& entry);
   void set_due(OutboxId id, Entry& entry, base::Time due);
@@ -115,8 +115,8 @@ class Attempts final : public cluster::Drain {
   const std::shared_ptr<TaskRunner> runner_;
   PartitionCalls calls_{box_.calls, box_.agent};
   std::map<OutboxId, Entry> entries_;
-  std::map<std::string, std::set<OutboxId>> running_;           // by name
-  std::map<std::string, std::map<TaskLine, SlotUsage>> usage_;  // by name
+  std::map<std::string, std::set<OutboxId>> running_;               // by name
+  std::map<std::string, std::map<ReadyQueueId, SlotUsage>> usage_;  // by name
   std::set<std::pair<base::Time, OutboxId>> due_;
   std::vector<OutboxId> settled_;
   std::array<TimeLimits, kPartitions> limits_{};

@@ -49,7 +49,7 @@ void TaskQueue::enter(OutboxId id, Entry& entry, State state, base::Time due) {
   const State before = std::exchange(entry.state, state);
   if (before == state) return;
   Pool& pool = pools_[entry.name];
-  TaskTurns& ready = pool.ready[entry.line];
+  TaskTurns& ready = pool.ready[entry.queue];
   if (before == State::Ready) ready.remove(without_sequence(entry.index), id, entry.turn);
   if (state == State::Ready) ready.add(without_sequence(entry.index), id, entry.turn);
   // A task that the runner has turned away keeps its place.
@@ -111,11 +111,13 @@ void TaskQueue::work(const View& shard) {
     review(due_.begin()->second, shard);
   if (unswept_ > 0 && box_.now() >= sweep_at_) sweep(shard);
   request_expiries();
-  const auto has_new_tasks = [](const auto& line) {
-    return line.first.task_class == TaskClass::New && !line.second.empty();
+  const auto has_new_tasks = [](const auto& queue) {
+    return queue.first.task_class == TaskClass::New && !queue.second.empty();
   };
   for (auto& [name, pool] : pools_)
-    if (pool.limit) pool.limit->update(std::ranges::any_of(pool.ready, has_new_tasks), box_.now());
+    if (pool.limit)
+      pool.limit->update(std::ranges::any_of(pool.ready, has_new_tasks), box_.now(),
+                         shard.wall_clock);
   poll_at_ = base::kNever;
   if (shard.starts_tasks) start_ready(shard);
 }
@@ -203,19 +205,19 @@ void TaskQueue::review(OutboxId id, const View& shard) {
     return enter(id, entry, State::Held, std::min(expiry, *entry.held_until));
   if (progress.is_parked(box_.code)) return enter(id, entry, State::Parked, expiry);
   if (retry > now) return enter(id, entry, State::Waiting, std::min(expiry, retry));
-  line_up(id, entry, progress.failures > 0, retry, expiry);
+  enqueue(id, entry, progress.attempts > 0 || progress.failures > 0, retry, expiry);
 }
 
-void TaskQueue::line_up(OutboxId id, Entry& entry, bool has_failed, base::Time due,
+void TaskQueue::enqueue(OutboxId id, Entry& entry, bool has_run, base::Time due,
                         base::Time expiry) {
   const auto& limit = pools_[entry.name].limit;
   if (const auto until = limit ? limit->awaits_until(id) : std::nullopt; until > box_.now())
     return enter(id, entry, State::Waiting, std::min(expiry, *until));
   const TaskClass task_class = limit ? limit->class_of(id) : TaskClass::New;
-  const TaskLine line{task_class, has_failed || task_class != TaskClass::New};
+  const ReadyQueueId queue{task_class, has_run || task_class != TaskClass::New};
   // An operator's retry, or the report of a former leader, may move a task that is ready.
-  if (line != entry.line) enter(id, entry, State::Waiting);
-  entry.line = line;
+  if (queue != entry.queue) enter(id, entry, State::Waiting);
+  entry.queue = queue;
   // The end of a back-off is committed, so a new leader keeps the order of the retries.
   if (entry.turn == base::kNever) entry.turn = due;
   enter(id, entry, State::Ready, expiry);
@@ -241,7 +243,7 @@ void TaskQueue::request_expiries() {
 }
 
 std::optional<OutboxId> TaskQueue::next_in(const std::string& name, Pool& pool) {
-  // Freed retries take only the slots that are left.
+  // Exempt retries take only the slots that are left.
   struct Rank {
     bool lacks_room;
     SlotUsage usage;
@@ -249,13 +251,13 @@ std::optional<OutboxId> TaskQueue::next_in(const std::string& name, Pool& pool) 
     auto operator<=>(const Rank&) const = default;
   };
   std::optional<std::pair<Rank, OutboxId>> first;
-  for (const auto& [line, ready] : pool.ready) {
+  for (const auto& [queue, ready] : pool.ready) {
     if (ready.empty()) continue;
-    const Rank rank{pool.limit && !pool.limit->has_room(line.task_class),
-                    attempts_.usage(name, line)};
-    if (!rank.lacks_room || pool.limit->is_freed(line.task_class, ready.next_time())) {
+    const Rank rank{pool.limit && !pool.limit->has_room(queue.task_class),
+                    attempts_.usage(name, queue)};
+    if (!rank.lacks_room || pool.limit->is_exempt(queue.task_class, ready.next_time())) {
       if (!first || rank < first->first) first = {rank, ready.next()};
-    } else if (pool.limit->note_waiting(line.task_class)) {
+    } else if (pool.limit->note_waiting(queue.task_class)) {
       box_.count_state("task throttled after timeouts");
       box_.log(base::Severity::Warning,
                fmt::format("task {} is throttled, because its attempts time out",
@@ -304,11 +306,11 @@ void TaskQueue::start(OutboxId id, const View& shard) {
   entry.was_offered = true;
   if (!known)
     attempts_.fail(id, attempt, "this code has no such task");
-  else if (!attempts_.start(id, attempt, entry.line, pool.limit))
+  else if (!attempts_.start(id, attempt, entry.queue, pool.limit))
     return enter(id, entry, State::Waiting, box_.now() + 2 * kTaskPollInterval);
   ++entry.attempts;
   enter(id, entry, State::Busy, entry.due);
-  pool.ready[entry.line].end_turn(without_sequence(entry.index), box_.now());
+  pool.ready[entry.queue].end_turn(without_sequence(entry.index), box_.now());
 }
 
 }  // namespace ovid::entities

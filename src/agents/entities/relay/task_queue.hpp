@@ -60,13 +60,13 @@ class TaskQueue {
     bool was_offered = false;    // to the runner
     State state = State::Waiting;
     base::Time due = base::kNever;   // of its next review
-    base::Time turn = base::kNever;  // its place in its line
+    base::Time turn = base::kNever;  // its place in its queue
     std::optional<base::Time> held_until{};
-    TaskLine line{};  // constant while it is ready
+    ReadyQueueId queue{};  // constant while it is ready
   };
   /// The tasks with one name that are in the states Ready and Held.
   struct Pool {
-    std::map<TaskLine, TaskTurns> ready{};
+    std::map<ReadyQueueId, TaskTurns> ready{};
     std::size_t held = 0;
     std::shared_ptr<AdaptiveConcurrency> limit{};  // null if the concurrency is stated
   };
@@ -81,15 +81,15 @@ class TaskQueue {
   void remove(OutboxId id);
   /// Does nothing if the queue does not have the task.
   void review(OutboxId id, const View& shard);
-  /// Puts a task that has been due since `due` into its line, unless it awaits a late result.
-  void line_up(OutboxId id, Entry& entry, bool has_failed, base::Time due, base::Time expiry);
+  /// Puts a task that has been due since `due` into its queue, unless it awaits a late result.
+  void enqueue(OutboxId id, Entry& entry, bool has_run, base::Time due, base::Time expiry);
   void request_expiries();
   /// Returns when the time of a partition reaches `time`, by the clock of this box.
   base::Time when(base::Duration time, Partition partition, const View& shard) const;
   void follow(const View& shard);
   void sweep(const View& shard);
-  /// Returns the next task of the line that uses the least, among the lines that the adaptive limit
-  /// has room for.
+  /// Returns the next task of the queue that uses the least, among the queues that the adaptive
+  /// limit has room for.
   std::optional<OutboxId> next_in(const std::string& name, Pool& pool);
   void start_ready(const View& shard);
   void start(OutboxId id, const View& shard);

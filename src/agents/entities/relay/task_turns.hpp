@@ -27,41 +27,41 @@ class TaskTurns {
   base::Time next_time() const { return order_.begin()->first.first; }
 
   void add(std::string_view entity, OutboxId id, base::Time time) {
-    auto place = queues_.find(entity);
-    if (place == queues_.end())
-      place = queues_.emplace(entity, Queue{{}, base::Time::min(), ++last_ticket_}).first;
-    Queue& queue = place->second;
-    unlist(queue);
-    base::check(queue.tasks.emplace(time, id).second, "a task waits once");
-    list(queue);
+    auto place = backlogs_.find(entity);
+    if (place == backlogs_.end())
+      place = backlogs_.emplace(entity, Backlog{{}, base::Time::min(), ++last_ticket_}).first;
+    Backlog& backlog = place->second;
+    unlist(backlog);
+    base::check(backlog.tasks.emplace(time, id).second, "a task waits once");
+    list(backlog);
   }
 
   void remove(std::string_view entity, OutboxId id, base::Time time) {
-    const auto place = queues_.find(entity);
-    base::check(place != queues_.end(), "an entity with a waiting task has a queue");
-    Queue& queue = place->second;
-    unlist(queue);
-    base::check(queue.tasks.erase({time, id}) == 1, "only a waiting task is removed");
-    if (queue.tasks.empty())
-      queues_.erase(place);
+    const auto place = backlogs_.find(entity);
+    base::check(place != backlogs_.end(), "an entity with a waiting task has a backlog");
+    Backlog& backlog = place->second;
+    unlist(backlog);
+    base::check(backlog.tasks.erase({time, id}) == 1, "only a waiting task is removed");
+    if (backlog.tasks.empty())
+      backlogs_.erase(place);
     else
-      list(queue);
+      list(backlog);
   }
 
   /// Sends the entity's remaining tasks, if it has any, behind those of the others.
   void end_turn(std::string_view entity, base::Time now) {
-    const auto place = queues_.find(entity);
-    if (place == queues_.end()) return;
-    Queue& queue = place->second;
-    unlist(queue);
-    queue.last_turn = std::max(now, queue.last_turn);
-    queue.ticket = ++last_ticket_;
-    list(queue);
+    const auto place = backlogs_.find(entity);
+    if (place == backlogs_.end()) return;
+    Backlog& backlog = place->second;
+    unlist(backlog);
+    backlog.last_turn = std::max(now, backlog.last_turn);
+    backlog.ticket = ++last_ticket_;
+    list(backlog);
   }
 
  private:
   using Rank = std::pair<base::Time, std::uint64_t>;
-  struct Queue {
+  struct Backlog {
     std::set<std::pair<base::Time, OutboxId>> tasks;
     base::Time last_turn;
     std::uint64_t ticket;  // the tie-breaker between equal times
@@ -69,13 +69,15 @@ class TaskTurns {
     Rank rank() const { return {std::max(tasks.begin()->first, last_turn), ticket}; }
   };
 
-  void list(const Queue& queue) { order_.emplace(queue.rank(), queue.tasks.begin()->second); }
-  void unlist(const Queue& queue) {
-    if (!queue.tasks.empty()) order_.erase(queue.rank());
+  void list(const Backlog& backlog) {
+    order_.emplace(backlog.rank(), backlog.tasks.begin()->second);
+  }
+  void unlist(const Backlog& backlog) {
+    if (!backlog.tasks.empty()) order_.erase(backlog.rank());
   }
 
-  std::map<std::string, Queue, std::less<>> queues_;  // by entity
-  std::map<Rank, OutboxId> order_;                    // the first task of each queue
+  std::map<std::string, Backlog, std::less<>> backlogs_;  // by entity
+  std::map<Rank, OutboxId> order_;                        // the first task of each backlog
   std::uint64_t last_ticket_ = 0;
 };
 

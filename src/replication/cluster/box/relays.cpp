@@ -130,7 +130,8 @@ bool Relays::work() {
                          .drain_time = drain_time(running.agent, running.type),
                          .starts_tasks = may_start_tasks(group, running),
                          .is_draining = box_.draining,
-                         .level = box_.latest.level});
+                         .level = box_.latest.level,
+                         .wall_clock = box_.clocks.own().wall});
   }
   for (const Draining& each : drains_) each.drain->work(claims_in(claims_, each.agent));
   return std::exchange(has_new_claims_, false);

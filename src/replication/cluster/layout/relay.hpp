@@ -72,9 +72,10 @@ class Relay {
     const TaskClaims& claims;  ///< of all boxes, and without slots
     base::Duration elapsed{};  ///< a lower bound on the shard's elapsed time
     base::Duration drain_time{};
-    bool starts_tasks = true;  ///< False while `claims` may be incomplete.
-    bool is_draining = false;  ///< The relay hands over all tasks, for good.
-    Level level = 1;           ///< of the grid
+    bool starts_tasks = true;     ///< False while `claims` may be incomplete.
+    bool is_draining = false;     ///< The relay hands over all tasks, for good.
+    Level level = 1;              ///< of the grid
+    base::Duration wall_clock{};  ///< The box's own Unix time.
   };
 
   virtual ~Relay() = default;

@@ -64,7 +64,12 @@ class EntityRelay : public testing::Test, public cluster::Calls {
     relay->attempts().add_to(claims);
     for (const cluster::OutboxId id : claims.running)
       if (relay->has_ended(id, shard.stored)) claims.ended.insert(id);
-    relay->work({shard.stored, served, claims, shard.elapsed - timestamp_age, drain_time});
+    relay->work({.committed = shard.stored,
+                 .served = served,
+                 .claims = claims,
+                 .elapsed = shard.elapsed - timestamp_age,
+                 .drain_time = drain_time,
+                 .wall_clock = shard.peek_time().unix_time});
     if (drain) drain->work(claims);
   }
   void repeat_reply(const std::string& text) {

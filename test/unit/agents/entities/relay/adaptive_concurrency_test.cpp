@@ -151,9 +151,13 @@ TEST_P(TaskLoad, ABurstEndsThoughEightShardsShareTheWorker) {
 }
 
 // Two attempts of each shard barely fit into the timeout, so the shards mistake the load of the
-// others for an outage.
-TEST_P(TaskLoad, ABurstEndsThoughAStreamOfNewTasksKeepsFreeingItsRetries) {
-  while (shards.size() < 4) shards.emplace_back(worker);
+// others for an outage. Their monotonic clocks differ, as those of several machines do.
+TEST_P(TaskLoad, ABurstEndsThoughAStreamOfNewTasksKeepsExemptingItsRetries) {
+  while (shards.size() < 4) {
+    const base::Duration origin = 8 * kLoadTimeout * static_cast<int>(shards.size());
+    TestShard& shard = shards.emplace_back(worker).shard;
+    shard.elapsed = shard.unix_lag = origin;
+  }
   worker->computation = 200ms;
   add(400, "page");
   for (std::size_t second = 0; second < 600 && worker->done["page"].size() < 400; ++second) {
@@ -224,7 +228,7 @@ TEST(AdaptiveConcurrency, FreedFirstRetriesLeaveOneSlotForLaterOnes) {
   const auto time_out = [&](std::uint64_t sequence, std::uint32_t attempt) {
     limit.time_out(limit.begin(task(sequence), attempt, now), now + kLoadTimeout);
     now += 2 * kLoadTimeout;
-    limit.update(true, now);
+    limit.update(true, now, {});
   };
   for (std::uint64_t each = 0; each < 100; ++each) time_out(each, 1);
   for (std::uint64_t each = 0; each < 50; ++each) time_out(each, 2);
@@ -234,6 +238,26 @@ TEST(AdaptiveConcurrency, FreedFirstRetriesLeaveOneSlotForLaterOnes) {
   EXPECT_FALSE(limit.has_room(TaskClass::TimedOutAgain));
   limit.release(slot);
   EXPECT_TRUE(limit.has_room(TaskClass::TimedOutAgain));
+}
+
+TEST(AdaptiveConcurrency, TheRoundsOfExemptRetriesBecomeRarerWhileNoneSucceeds) {
+  AdaptiveConcurrency limit(256, kLoadTimeout);
+  base::Time now{};
+  for (const std::uint32_t attempt : {1U, 2U})
+    for (std::uint64_t each = 0; each < 50; ++each) {
+      const AdaptiveConcurrency::Slot slot = limit.begin({{}, each}, attempt, now);
+      limit.time_out(slot, now += kLoadTimeout);
+      limit.update(true, now, {});
+    }
+  const auto is_exempt_after = [&](base::Time due, int timeouts) {
+    limit.update(true, due + timeouts * kLoadTimeout, {});
+    return limit.is_exempt(TaskClass::TimedOutAgain, due);
+  };
+  EXPECT_FALSE(is_exempt_after(now, 90));
+  EXPECT_TRUE(is_exempt_after(now, 100));
+  now += 100 * kLoadTimeout;
+  EXPECT_FALSE(is_exempt_after(now, 190));
+  EXPECT_TRUE(is_exempt_after(now, 200));
 }
 
 TEST_P(TaskLoad, ARecoveredProviderIsNotHeldBackByOneThatIsStillDown) {
