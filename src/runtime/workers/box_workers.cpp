@@ -63,9 +63,9 @@ std::shared_ptr<HandlerWorker> BoxWorkers::handler_worker(const Key& key) {
       setup_of(kind, WorkerProcess::Role::Handlers, log, exits_));
   HandlerWorker::Parts parts{
       net::now,
-      [this, key, setup](base::Time now) {
+      [this, key, setup, is_of_first_layout = !has_layout_](base::Time now) {
         const Restarts& restarts = handlers_.at(key)->restarts();
-        const base::Duration timeout = is_booting_ && !restarts.has_started()
+        const base::Duration timeout = is_of_first_layout && !restarts.has_started()
                                            ? kWorkerStartTimeout
                                            : restarts.start_timeout(setup->program.start_timeout);
         return std::make_unique<WorkerProcess>(*setup, &epoll_, now, timeout);
@@ -139,6 +139,7 @@ void BoxWorkers::follow(const cluster::Spec& spec, const std::string& box) {
     handler_worker(key);
     if (!kind.application->schema().tasks.empty()) task_worker(key);
   }
+  has_layout_ |= !spec.agents.empty();
   const auto is_unused = [&](const auto& each) {
     return !wanted.contains(each.first) && each.second.use_count() == 1;
   };

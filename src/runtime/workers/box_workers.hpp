@@ -79,7 +79,8 @@ class BoxWorkers final : public net::Source {
   WorkerExits exits_;  // is destroyed after the workers, so it waits for all of them at once
   std::map<Key, std::shared_ptr<HandlerWorker>> handlers_;
   std::map<Key, std::shared_ptr<TaskWorker>> tasks_;
-  bool is_booting_ = true;  // until its first workers have started
+  bool has_layout_ = false;  // True once it has followed a layout with agents.
+  bool is_booting_ = true;   // until its first workers have started
   bool is_stopped_ = false;
 };
 
