@@ -217,6 +217,19 @@ def test_a_time_keeps_its_zone_through_a_call_and_can_be_slept_until():
     assert not flow.exists
 
 
+def test_a_sleep_does_not_end_before_its_date_whatever_the_fraction():
+    for milliseconds in range(1, 100):
+        due = 1_700_000_001 + milliseconds / 1000
+
+        async def body(self, _, due=due):
+            await self.sleep(datetime.datetime.fromtimestamp(due, datetime.UTC))
+            return str(due <= self.unix_time < due + 1e-6)
+
+        flow = started(body)
+        flow.advance(2)
+        assert flow.result(Flow.begin) == "True", due
+
+
 def test_results_count_towards_the_warning_of_a_large_state():
     async def body(self, _):
         for count in range(4):

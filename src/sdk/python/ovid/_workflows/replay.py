@@ -1,6 +1,7 @@
 """Runs the function of a workflow against its journal, and turns new entries into effects."""
 import enum
 import functools
+import math
 import os
 import random
 import sys
@@ -55,6 +56,13 @@ class _State(enum.Enum):
 
 # A replay tests its state at each use, and a global is faster to read than a member of an enum.
 _RUNNING, _WAITING, _FAILED, _UNWINDING, _ENDED = tuple(_State)
+
+
+def _journal_seconds(nanoseconds: int) -> float:
+    """Returns a time for the journal. Reading it rounds twice, and must give no earlier time."""
+    seconds = nanoseconds / 10**9
+    is_read_early = round(seconds * 1e9) / 10**9 < seconds
+    return math.nextafter(seconds, math.inf) if is_read_early else seconds
 
 
 class _Unwinding(BaseException):
@@ -414,7 +422,7 @@ class Replay(Reading):
             new["name"] = str(count)
         if (entry := self._take(new)) is new:
             answer = self._step.check(new["kind"])(question, count)
-            new["outcome"] = {"result": answer if is_draw else answer / 1e9}
+            new["outcome"] = {"result": answer if is_draw else _journal_seconds(answer)}
         number: float = entry["outcome"]["result"]
         return round(number if is_draw else number * 1e9)
 
