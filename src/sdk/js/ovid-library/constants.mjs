@@ -20,9 +20,11 @@ const TEMPLATE_TEXT = /(?:[^`\\$]|\\[^]|\$(?!\{))*(`|\$\{)?/y;
 const REGEXP_REST = /(?:[^/\\[\n]|\\.|\[(?:[^\]\\\n]|\\.)*\])*\/\w*/y;
 const KEYWORD = /^(?:await|case|delete|do|else|in|instanceof|of|return|throw|typeof|void|yield)$/;
 
-const endsOperand = (token) =>
+// After a dot, a word is the name of a property.
+const endsOperand = (token, previous) =>
   typeof token === "number" ||
-  (/^[\w$#\x80-\uffff"')\]]|^(\+\+|--)$/.test(token ?? "") && !KEYWORD.test(token));
+  (/^[\w$#\x80-\uffff"')\]]|^(\+\+|--)$/.test(token ?? "") &&
+    (previous === "." || !KEYWORD.test(token)));
 
 /**
  * Splits source text into tokens, each with its `offset` and its `source`. The `value` is a number
@@ -37,7 +39,7 @@ export function* tokensOf(text) {
     if (match) at = pattern.lastIndex;
     return match;
   };
-  for (let previous; at < text.length; ) {
+  for (let previous, isAfterOperand = false; at < text.length; ) {
     const { 1: number, 2: other, index: offset } = take(TOKEN);
     let value = other;
     if (other === "{") braces.push(false);
@@ -48,10 +50,10 @@ export function* tokensOf(text) {
       if (continues) braces.push(true);
       // A template's expressions become a list in parentheses.
       value = other === "`" ? (continues ? "(" : '""') : continues ? "," : ")";
-    } else if (other === "/" && !endsOperand(previous) && take(REGEXP_REST)) {
+    } else if (other === "/" && !isAfterOperand && take(REGEXP_REST)) {
       value = '""';
     }
-    previous = value ?? previous;
+    if (value !== undefined) [previous, isAfterOperand] = [value, endsOperand(value, previous)];
     yield { value, offset, source: text.slice(offset, at) };
   }
 }
@@ -107,7 +109,7 @@ export function foldedTokensOf(text, named) {
       folded.push(tokens[at]);
       continue;
     }
-    const isNegative = tokens[at - 1] === "-" && !endsOperand(tokens[at - 2]);
+    const isNegative = tokens[at - 1] === "-" && !endsOperand(tokens[at - 2], tokens[at - 3]);
     const before = isNegative ? at - 2 : at - 1;
     if (isNegative) folded.pop();
     while (folded.at(-1) === ".") folded.splice(-2);

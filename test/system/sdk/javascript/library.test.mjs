@@ -481,6 +481,8 @@ test("a bracket in a literal or a comment does not hide the function around it",
   for (const statement of [
     "switch (true) { case /[(]/.test(a): }",
     "a++; /[{]/.test(a);",
+    "x = a.of / 2; y = (b / 3);",
+    "x = a?.in / (a / b);",
     "a = [/[(]/, a / 2, '{', (a) / 2]; // (\n",
     "a = `(${`[${{ a }.a}`}{${a}`; /* { */",
   ]) {
