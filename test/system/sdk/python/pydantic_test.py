@@ -1,4 +1,5 @@
 """The models of pydantic 2 as the values of entities."""
+import copy
 import dataclasses
 import importlib
 import json
@@ -7,7 +8,7 @@ import shutil
 import sys
 import uuid
 import warnings
-from datetime import datetime, time
+from datetime import date, datetime, time
 from decimal import Decimal
 from typing import Annotated, Generic, Literal, TypeVar
 from zoneinfo import ZoneInfo
@@ -376,6 +377,27 @@ def values(value):
     return contents(value, lambda _: None)
 
 
+def as_compared(value):
+    """Returns a copy without what the manual lets one-way aliases change in compared arguments."""
+    parts, fields = [value := copy.deepcopy(value)], []
+    for part in parts:
+        if isinstance(part, pydantic.BaseModel):
+            fields += [(part, *each) for each in type(part).model_fields.items()
+                       if each[1].serialization_alias or each[1].validation_alias]
+        if isinstance(part, pydantic.BaseModel) or dataclasses.is_dataclass(part):
+            part = vars(part)
+        parts += (part.values() if isinstance(part, dict) else
+                  part if isinstance(part, (list, tuple)) else ())
+    if all(field.serialization_alias == field.validation_alias for *_, field in fields):
+        return value
+    for model, name, field in fields:
+        if getattr(model, name) == field.get_default(call_default_factory=True):
+            for key in name, field.serialization_alias:
+                (model.model_extra or {}).pop(key, None)
+                model.model_fields_set.discard(key)
+    return value
+
+
 def through_storage(app, value):
     """Returns what each place in the first row of the manual's table gives back."""
     store, flow = ovid.Sandbox(app.Store, "k"), ovid.Sandbox(app.Flow, "k")
@@ -410,16 +432,20 @@ def test_any_model_comes_back_from_storage_as_it_was(load, caught, seed):
     for value in drawn:
         found = through_storage(app, value)
         assert len(found) == 11
+        assert contents(as_compared(found.pop("entity's task"))) == contents(as_compared(value))
         for place, each in found.items():
             assert contents(each) == contents(value), place
-    assert all("clients do not get" in each for each in caught)
+    assert all("clients do not get" in each or each.startswith("task echo: the argument")
+               and "is set to its default" in each for each in caught)
 
 
 @pytest.mark.parametrize("seed", SEEDS)
 def test_any_model_passes_between_a_client_and_a_handler(load, seed):
-    def given(model):  # A client also sends the defaults that come from functions.
-        return {name for name in model.model_fields_set if name not in type(model).model_fields
-                or type(model).model_fields[name].default_factory in (None, list)}
+    def given(model):  # A client also sends the defaults that a function or a validator has made.
+        fields = type(model).model_fields
+        return {name for name in model.model_fields_set if name not in fields or (
+            fields[name].default_factory in (None, list)
+            and not (fields[name].validate_default and getattr(model, name) == "ann"))}
 
     def sent(model):
         return {name for name, each in type(model).model_fields.items() if not each.exclude}
@@ -428,7 +454,8 @@ def test_any_model_passes_between_a_client_and_a_handler(load, seed):
     signature = app.Store.put._ovid_handler.signature
     for value in drawn:
         request = request_of(app.Store.put, "k", [value], {})
-        assert contents(signature.decode(request.body)[0], given) == contents(value, given)
+        [arrived] = signature.decode(request.body)
+        assert contents(as_compared(arrived), given) == contents(as_compared(value), given)
         result = signature.encode_result(value)
         assert MARK not in result and len(json.loads(result)) == len(
             sent(value) | (value.model_extra or {}).keys())
@@ -442,7 +469,7 @@ def test_any_model_is_the_argument_of_a_timer_and_cancels_it(load, caught, seed)
         store = ovid.Sandbox(app.Store, "k")
         store.call(app.Store.put, value)
         store.call(app.Store.remind, value)
-        assert values(store.timers[0][2]) == values(value)
+        assert values(as_compared(store.timers[0][2])) == values(as_compared(value))
         store.call(app.Store.forget, value)
         assert store.timers == store.tasks == []
 
@@ -493,14 +520,137 @@ def test_an_equal_model_with_an_invalid_default_cancels_whichever_fields_are_set
     assert store.timers == store.tasks == []
 
 
-def test_checksums_and_timers_keep_the_keys_that_0_8_0_has_written(load):
+def test_checksums_timers_and_tasks_keep_the_keys_that_0_8_0_has_written(load):
     app = application_of(load, IMPORTS + "class Outer(BaseModel):\n"
                          "    size: int = Field(5, validation_alias='Size')")
     signature, arguments, released = app.echo.signature, [app.Outer(Size=5)], '[{"size":5}]'
     assert next(signature.journal_forms(arguments, {})) == released
     assert signature.timer_form(arguments, {}, warns=False) == released
-    assert signature.task_form(arguments, {}) == '[{"Size":5}]'
+    assert unmarked(signature.task_form(arguments, {})) == released
     assert released in map(unmarked, signature.task_forms(arguments, {}))
+
+
+@pytest.mark.parametrize("field, make, released", [
+    ("Field(5, validation_alias='Size')", "Outer(Size=5)", '{"size":5}'),
+    ("Field('5', validate_default=True)", "Outer()", '{"size":5}'),
+], ids=["one-way alias", "validated default"])
+def test_a_request_has_the_body_that_0_8_0_has_sent(load, field, make, released):
+    app = application_of(load, f"{IMPORTS}class Outer(BaseModel):\n    size: int = {field}")
+    body = request_of(app.Store.put, "k", [eval(make, vars(app))], {}).body
+    assert body == f'{{"value":{released}}}'
+
+
+def test_an_extra_under_a_serialization_alias_is_read_as_by_0_8_0_and_hides_no_field():
+    class Open(pydantic.BaseModel, extra="allow"):
+        size: int = pydantic.Field(1, validation_alias="in", serialization_alias="out")
+
+    form = Form(Open)
+    value = form.read({"out": 1})
+    assert value.model_extra == {"out": 1}
+    value.size = 7
+    assert form.write(value) == {"in": 7, "out": 1} and form.write_for_client(value)["size"] == 7
+
+
+def test_an_extra_with_the_name_of_a_field_does_not_replace_it():
+    class User(pydantic.BaseModel, extra="allow"):
+        name: str = pydantic.Field(validation_alias="login")
+
+    user, plain = User(login="ann", name="Ann Lee"), {"login": "ann", "name": "Ann Lee"}
+    if User.model_validate_json(json.dumps(plain)).model_extra:  # It depends on pydantic's release.
+        assert Form(User).write(user) == plain
+        assert Form(User).write_for_client(user) == {"name": "ann"}
+    else:
+        with pytest.raises(ValueError, match=r"User.model_extra\['name'\] has the name of a field"):
+            Form(User).write(user)
+
+
+def test_a_checksum_stays_where_0_8_0_has_stored_a_field_as_an_extra(load):
+    app = application_of(load, IMPORTS + "class Outer(BaseModel, extra='allow'):\n"
+                         "    size: int = Field(5, validation_alias='Size')\n"
+                         "    check = model_validator(mode='before')(lambda cls, data: data)")
+    signature, arguments = app.echo.signature, [app.Outer(Size=7)]
+    assert signature.decode(signature.timer_form(arguments, {}, warns=False))[0].size == 7
+    assert next(signature.journal_forms(arguments, {})) == '[{"size":7}]'
+
+
+@pytest.mark.parametrize("kind", ["day", "days", "nested"])
+def test_an_invalid_default_that_varies_keeps_its_value_or_is_an_error(kind):
+    today = date(2020, 1, 1)
+
+    class Day(pydantic.BaseModel):
+        day: pydantic.FutureDate = pydantic.Field(default_factory=lambda: today)
+
+    class Days(pydantic.BaseModel):
+        days: list[date] = pydantic.Field(default_factory=lambda: [today], min_length=2)
+
+    class Nested(pydantic.BaseModel):
+        inner: Day = pydantic.Field(default_factory=Day)
+
+    value = {"day": Day, "days": Days, "nested": Nested}[kind]()
+    form = Form(type(value))
+    stored, result = form.write(value), form.write_for_client(value)
+    with Storage(lambda: 6), pytest.raises(ValueError, match="in the future|at least 2"):
+        form.write(value)
+    today = date(2020, 1, 2)
+    assert contents(form.read(stored)) == contents(value)
+    assert values(form.read_as_client(result)) == values(value)
+
+
+@pytest.mark.parametrize("source, make", [
+    ("""class Outer(BaseModel):
+    status: Annotated[Literal['new', 'paid'], AfterValidator(lambda each: {'paid': each}[each])
+                      ] = 'new'
+    name: str = Field('', min_length=1)""", "Outer()"),
+    ("""class Cat(BaseModel): kind: str = 'cat'; age: int = Field(0, gt=0)
+class Dog(BaseModel): kind: str = 'dog'; name: str = Field('', min_length=1)
+class Outer(BaseModel):
+    pets: list[Annotated[Annotated[Cat, Tag('cat')] | Annotated[Dog, Tag('dog')],
+                         Discriminator(lambda pet: dict(pet).get('kind'))]]""",
+     "Outer(pets=[Cat(), Dog()])"),
+    ("""class Outer(BaseModel):
+    first: str = Field(validation_alias=AliasPath('names', 0))
+    last: str = Field(validation_alias=AliasPath('names', -1))""", "Outer(names=['a', 'b', 'c'])"),
+    ("""class Chain(BaseModel, Generic[T]):
+    item: T
+    rest: 'Chain[T] | None' = None
+Outer = Chain[Page[int]]""", "Outer(item={'content': 1}, rest={'item': {'content': 2}})"),
+    ("""class Outer(BaseModel, strict=True):
+    day: Annotated[date, BeforeValidator(lambda each: each)]""", "Outer(day=date(2030, 1, 1))"),
+], ids=["rejected literal", "callable discriminator", "last item", "recursive generic", "strict"])
+def test_a_model_that_rejects_its_own_dump_comes_back(load, source, make):
+    app = application_of(load, IMPORTS + source)
+    value = eval(make, vars(app))
+    for place, each in through_storage(app, value).items():
+        assert contents(each) == contents(value), place
+    assert values(ovid.Sandbox(app.Store, "k").call(app.Store.put, value)) == values(value)
+
+
+def test_a_strict_model_converts_nothing_for_a_client():
+    class Strict(pydantic.BaseModel, strict=True):
+        size: int
+
+    for wrong in "1", 1.0, True:
+        with pytest.raises(ValueError, match="Strict.size"):
+            Form(Strict).read({"size": wrong})
+
+
+def test_a_set_field_that_comes_back_unset_is_a_warning():
+    class Hidden(pydantic.BaseModel):
+        size: int = pydantic.Field(0, exclude=True)
+
+    with Storage(lambda: 7, warn_in_python), pytest.warns(RuntimeWarning, match="size is set to"):
+        Form(Hidden).write(Hidden(size=0))
+
+
+def test_an_invalid_assignment_fails_without_a_validation_for_each_default():
+    sizes = []
+    Wide = pydantic.create_model(
+        "Wide", **{f"field{each}": (int, 0) for each in range(40)},
+        size=(Annotated[int, pydantic.Field(gt=0), pydantic.BeforeValidator(
+            lambda size: sizes.append(size) or size)], ...))
+    with pytest.raises(ValueError, match="Wide.size"):
+        Form(Wide).write(Wide(size=1).model_copy(update={"size": 0}))
+    assert len(sizes) < 20
 
 
 def test_a_stored_default_opens_after_its_field_has_got_a_validator():

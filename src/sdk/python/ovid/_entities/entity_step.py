@@ -26,7 +26,7 @@ _UNPRINTABLE = re.compile("[\x00-\x1f\x7f-\x9f\u2028\u2029\ud800-\udfff\ufffe\uf
 
 
 def storage_of(environment: Environment, warn: Warn | None) -> Storage:
-    return Storage(lambda: environment(Question.LEVEL, 0), warn)
+    return Storage(lambda: environment(Question.LEVEL, 0), warn, prefers_read_keys=True)
 
 
 def stored_name_of(declared: object, name: str) -> str:
@@ -47,8 +47,10 @@ def check_key(key: object) -> str:
 class Handler:
     """A method of an entity class. Clients use `name`."""
 
-    def __init__(self, owner: type, name: str, function: Callable[..., Any]) -> None:
+    def __init__(self, owner: type, name: str, function: Callable[..., Any], *,
+                 keeps_marks: bool = False) -> None:
         self.owner, self.name, self.function = owner, name, function
+        self._keeps_marks = keeps_marks
         self.label = f"{owner.__name__}.{name}"
         self.stored_name = stored_name_of(function, name)
         self.access: Access = getattr(function, "_ovid_access", Access.INTERNAL)
@@ -63,7 +65,8 @@ class Handler:
     @functools.cached_property
     def signature(self) -> Signature:
         """Raises TypeError for an invalid declaration. Annotations may name later classes."""
-        return Signature(self.function, self.label, has_result=self.access != Access.INTERNAL)
+        return Signature(self.function, self.label, has_result=self.access != Access.INTERNAL,
+                         keeps_marks=self._keeps_marks)
 
     @functools.cached_property
     def returned(self) -> Form:

@@ -56,13 +56,13 @@ class Signature:
 
     Arguments are stored as a JSON array, so later code may rename a parameter, and may add one
     with a default at the end. The constructor raises TypeError for an invalid declaration.
+
+    `keeps_marks` says that the arguments have JSON whose type is known only later.
     """
 
-    keeps_marks = False  # The arguments have JSON whose type is known only later.
-
     def __init__(self, function: Callable[..., Any], label: str, has_result: bool,
-                 is_task: bool = False, may_await: bool = False) -> None:
-        self.label, self._is_task = label, is_task
+                 is_task: bool = False, may_await: bool = False, keeps_marks: bool = False) -> None:
+        self.label, self._is_task, self._keeps_marks = label, is_task, keeps_marks
         for layer in function, inspect.unwrap(function):
             yields = inspect.isgeneratorfunction(layer) or inspect.isasyncgenfunction(layer)
             if is_task and yields:
@@ -177,7 +177,7 @@ class Signature:
                  for each in self.parameters]
         forms = [f"[{','.join(texts)}]"]
         # A default that is only compared deserves no warning.
-        with Storage(storage().level, unset=storage().unset, is_compared=storage().is_compared):
+        with Storage(storage().level, unset=storage().unset, is_checksum=storage().is_checksum):
             while texts and unmarked(texts.pop()) == unmarked(
                     self.parameters[len(texts)].stored_default()):
                 forms.append(f"[{','.join(texts)}]")
@@ -191,7 +191,7 @@ class Signature:
         if not self._has_records:
             yield from reversed(self.canonical_forms(values, named))
             return
-        with Storage(storage().level, storage().warn, is_compared=True):
+        with Storage(storage().level, is_checksum=True):  # It is `encode` that warns.
             forms = self.canonical_forms(values, named)
         for plain in without_defaults(self.decode(forms[0]), from_json(unmarked(forms[0])),
                                       is_former=storage().level() < MODELS_LEVEL):
@@ -220,12 +220,9 @@ class Signature:
         Earlier code may have had fewer parameters, and a box cannot sort a dict that is stored as a
         list of pairs. Ovid 0.5.0 has stored 1 for the float 1.0, and has escaped all but ASCII.
         """
-        forms = []
-        for is_compared in (False, True) if self._has_records else (False,):
-            with Storage(lambda: 0, unset=storage().unset, is_compared=is_compared):
-                forms += [*self.canonical_forms(values, named),
-                          *self.canonical_forms(values, named, sorts=False),
-                          self.encode(values, named)]
+        with without_zones(unset=storage().unset):
+            forms = [*self.canonical_forms(values, named),
+                     *self.canonical_forms(values, named, sorts=False), self.encode(values, named)]
         return list(dict.fromkeys(
             forms + [each for each in map(escaped, forms) if len(each) <= JSON_BYTES_MAX]))
 
@@ -251,7 +248,7 @@ class Signature:
                      else self.bind((), plain, skip))
         except TypeError as error:
             raise InvalidCall(str(error)) from None
-        values, has_marks = [], MARK in text and not self.keeps_marks
+        values, has_marks = [], MARK in text and not self._keeps_marks
         for name, form, default in self.parameters[skip:]:
             value = given[name] if name in given else from_json(default or "")
             try:

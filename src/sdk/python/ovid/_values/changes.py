@@ -31,16 +31,20 @@ class Storage:
     ZONES_LEVEL. Outside of any ``with``, everything is kept and nothing is reported.
 
     `is_result` says that the values are results for a client, also those that are read.
-    `is_compared` says that their text must equal what earlier releases have written.
+    `prefers_read_keys` lets a model with marks have the keys that validation reads, although 0.8.0
+    has written others. It must be false wherever the text is compared, as by `cancel`.
+    `is_checksum` lets an extra of a model hide the field of that name, as in released checksums.
     """
 
-    __slots__ = ("level", "warn", "is_result", "is_compared", "has_doubts", "_unset", "_token")
+    __slots__ = ("level", "warn", "is_result", "prefers_read_keys", "is_checksum", "has_doubts",
+                 "_unset", "_token")
 
     def __init__(self, level: Callable[[], int], warn: Warn | None = None,
                  unset: Unset | None = None, *, is_result: bool = False,
-                 is_compared: bool = False) -> None:
+                 prefers_read_keys: bool = False, is_checksum: bool = False) -> None:
         self.level, self.warn, self._unset = level, warn, unset
-        self.is_result, self.is_compared = is_result, is_compared
+        self.is_result, self.prefers_read_keys = is_result, prefers_read_keys
+        self.is_checksum = is_checksum
         self.has_doubts = False  # The value that is being written may come back changed.
 
     @property
@@ -54,7 +58,7 @@ class Storage:
         _storage.reset(self._token)
 
 
-_storage = ContextVar("storage", default=Storage(lambda: MODELS_LEVEL))
+_storage = ContextVar("storage", default=Storage(lambda: MODELS_LEVEL, prefers_read_keys=True))
 storage = _storage.get
 
 
@@ -90,8 +94,10 @@ def _members(value: Any) -> dict[str, Any]:
     if dataclasses.is_dataclass(cls):
         return {name: getattr(value, name) for name in _fields(cls)}
     if is_model(cls):
-        return {**{name: getattr(value, name) for name in fields_of(cls)},
-                **(value.__pydantic_extra__ or {})}
+        fields = {name: getattr(value, name) for name in fields_of(cls)}
+        return fields | {key if key not in fields or fields[key] == each or storage().is_checksum
+                         else f"model_extra[{key!r}]": each
+                         for key, each in (value.__pydantic_extra__ or {}).items()}
     return dict(zip(getattr(cls, "_fields", ()), value)) if isinstance(value, tuple) else {}
 
 
@@ -133,7 +139,10 @@ def changes(value: Any, copy: Any, path: str = "") -> Iterator[Change]:
     elif (members := _members(value)) or is_model(cls) or dataclasses.is_dataclass(cls):
         others = _members(copy)
         for name, each in members.items():
-            if each is not (other := others.get(name)):
+            if name.startswith("model_extra[") and name not in others:
+                yield Change(f"{path}.{name}", "has the name of a field, and is lost; remove it, "
+                             "or rename the field", False)
+            elif each is not (other := others.get(name)):
                 yield from changes(each, other, f"{path}.{name}")
         for name in sorted(getattr(value, "__dict__", {}).keys() - getattr(copy, "__dict__", ())):
             if not isinstance(getattr(cls, name, None), functools.cached_property):
@@ -161,6 +170,10 @@ def _model_changes(model: Any, copy: Any, path: str) -> Iterator[Change]:
         yield Change(path, "has unset fields, which come back as set; they stay unset from level "
                      f"{MODELS_LEVEL} on, except in a timer's arguments or in a set within a model",
                      True)
+    for name in fields_of(model.__class__):
+        if name in model.model_fields_set and name not in copy.model_fields_set:
+            yield Change(f"{path}.{name}", "is set to its default, and comes back as unset, since "
+                         "it is excluded, or an alias works in one direction only", True)
 
 
 def _item_changes(items: Any, copy: Any, path: str) -> Iterator[Change]:

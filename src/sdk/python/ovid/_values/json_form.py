@@ -169,7 +169,7 @@ class Form:
         self.has_decimals = Decimal in classes or bool(models)
         self.has_models, self._models = bool(models), models
         self.has_records = any(map(_ENTITIES.is_record, classes))
-        # These are the warnings for a form of results.
+        # The warnings to issue if a client gets the value as a result.
         self.unseen = [f"{label} {text}" for each in classes if _ENTITIES.is_record(each)
                        for text in unseen_by_clients(each)]
         self.read: Reader = _reader(hint, _ENTITIES)

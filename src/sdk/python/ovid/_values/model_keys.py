@@ -16,7 +16,7 @@ from .._base.step import probing
 from .annotations import _UNIONS, _has_fields, choices_of, fields_of, is_model, resolve
 
 Path = tuple[Any, ...]
-_MISFIT = 1000  # It outweighs the missing and unknown keys of any record.
+_WRONG_TYPE = 1000  # It outweighs the missing and unknown keys of any record.
 
 
 class Keys(NamedTuple):
@@ -82,7 +82,8 @@ def without_root(value: Any) -> Any:
     return value
 
 
-def records_in(value: Any, plain: Any, is_dump: bool = True) -> list[tuple[Any, dict[str, Any]]]:
+def records_in(value: Any, plain: Any, *,
+               is_dump: bool = True) -> list[tuple[Any, dict[str, Any]]]:
     """Returns each record with its object in the value's JSON, the outer ones first.
 
     Only in a dump of this very value do the items of a set have positions.
@@ -107,7 +108,7 @@ def records_in(value: Any, plain: Any, is_dump: bool = True) -> list[tuple[Any, 
 
 
 def unread_keys(cls: Any, members: dict[str, Any]) -> dict[str, str]:
-    """Returns the names of the fields that validation would overlook, by their keys."""
+    """Returns the names of the fields that validation would ignore, by their keys."""
     return {path[0]: name for name, path in stored_fields(cls, members)
             if path not in keys_of(cls)[name].read}
 
@@ -159,15 +160,28 @@ def _put(plain: Any, path: Path, value: Any) -> Any:
     else:
         plain = plain if type(plain) is list else []
         plain += [None] * (max(key + 1, -key) - len(plain))
+        if path == (-1,) and plain[-1] is not None:  # Another field has that item.
+            plain.append(None)
     plain[key] = _put(plain[key], path[1:], value)
     return plain
+
+
+def _with_class(hint: Any, cls: Any) -> Any:
+    """Replaces the placeholder by which a generic model refers to itself."""
+    if type(hint).__name__ == "PydanticRecursiveRef":
+        return cls
+    origin, arguments = typing.get_origin(hint), typing.get_args(hint)
+    replaced = tuple(_with_class(each, cls) for each in arguments)
+    generic: Any = typing.Union if origin in _UNIONS else origin
+    return hint if replaced == arguments else generic[replaced]
 
 
 @functools.cache
 def hints_of(cls: Any) -> dict[str, Any]:
     """Returns the annotations of the fields that a class has."""
     if is_model(cls) or hasattr(cls, "__pydantic_fields__"):
-        return {name: each.field.annotation for name, each in keys_of(cls).items()}
+        return {name: _with_class(each.field.annotation, cls)
+                for name, each in keys_of(cls).items()}
     try:
         return typing.get_type_hints(cls) if _has_fields(cls) else {}
     except NameError:  # pydantic also knows the local names of a function.
@@ -221,15 +235,16 @@ def _typed_parts(hint: Any, plain: Any) -> list[tuple[Any, Any]]:
     return [(hints.get(name, Any), at(plain, path)) for name, path in paths.items()]
 
 
-def _misfit(hint: Any, plain: Any, depth: int = 3) -> int:
+def _mismatch(hint: Any, plain: Any, depth: int = 3) -> int:
     """Estimates how badly JSON fits one of `_choices`."""
     if typing.get_origin(hint) is typing.Literal:
-        return 0 if is_literal(hint, plain) else _MISFIT if plain else 1  # It may be a default.
+        # An empty value may be an invalid default.
+        return 0 if is_literal(hint, plain) else _WRONG_TYPE if plain else 1
     fields = len(hints_of(_class_of(hint)))
     if type(plain) not in (dict, list):
-        return _MISFIT if fields else 0
+        return _WRONG_TYPE if fields else 0
     parts = _typed_parts(hint, plain)
-    inner = sum(min(_misfit(choice, part, depth - 1) for choice in _choices(each))
+    inner = sum(min(_mismatch(choice, part, depth - 1) for choice in _choices(each))
                 for each, part in (parts if depth else ()))
     return inner + max(fields - len(parts), 0) + len(plain) - len(parts)
 
@@ -242,7 +257,7 @@ def visit_records(hint: Any, plain: Any, visit: Callable[[Any, dict[str, Any]], 
     if type(plain) not in (dict, list):
         return
     choices = [each for each in _choices(hint) if each is not NoneType] or [Any]
-    hint = min(choices, key=lambda each: _misfit(each, plain)) if choices[1:] else choices[0]
+    hint = min(choices, key=lambda each: _mismatch(each, plain)) if choices[1:] else choices[0]
     parts = _typed_parts(hint, plain)
     if type(plain) is dict and keys_of(cls := _class_of(hint)):
         visit(cls, plain)

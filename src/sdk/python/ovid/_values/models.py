@@ -6,9 +6,10 @@ import itertools
 import json
 import sys
 import zlib
-from collections.abc import Callable, Container, Iterator, Sequence
+from collections.abc import Callable, Container, Iterable, Iterator, Sequence
 from datetime import datetime
 from decimal import Decimal
+from types import CodeType, FunctionType
 from typing import Any, NamedTuple
 from urllib.parse import quote
 
@@ -41,16 +42,24 @@ def constant_default(field: Any) -> Any:
     return dataclasses.MISSING if callable(factory) else field.default
 
 
-def _has_default(record: Any, name: str, plain: Any, calls_functions: bool) -> bool:
-    """Whether the field, which has this JSON, is unset and still has its default."""
-    field = keys_of(record.__class__)[name].field
-    if name in getattr(record, "model_fields_set", ()) or (
-            _has_function(field) and not calls_functions):
+def _has_default(record: Any, name: str) -> bool:
+    return not any(changes(default_of(keys_of(record.__class__)[name].field, record),
+                           getattr(record, name)))
+
+
+def _client_omits(record: Any, name: str, _: object) -> bool:
+    """The rule of 0.8.0 must stay, since a retry with an idempotency key needs the same body."""
+    return not _has_function(keys_of(record.__class__)[name].field) and _has_default(record, name)
+
+
+def _is_restorable(record: Any, name: str, plain: Any) -> bool:
+    """Whether validation will always fill in this value of an unset field, which has this JSON."""
+    if _may_vary(field := keys_of(record.__class__)[name].field):
         return False
     if is_model(record.__class__) and not field.default_factory and _is_scalar(plain) and (
             field.validate_default or record.model_config.get("validate_default")):
         return True
-    return not any(changes(default_of(field, record), getattr(record, name)))
+    return _has_default(record, name)
 
 
 def _is_scalar(plain: Any) -> bool:
@@ -63,9 +72,28 @@ def _has_function(field: Any) -> bool:
     return callable(field.default_factory) and not isinstance(field.default_factory, type)
 
 
-def _is_tag(field: Any, plain: Any) -> bool:
-    """Whether a union may choose its member by this field."""
-    return is_literal(getattr(field, "annotation", None) or getattr(field, "type", None), plain)
+def _may_vary(field: Any) -> bool:
+    """Only a function that uses no names, such as `lambda: [0]`, is known to be constant."""
+    if isinstance(factory := field.default_factory, type):
+        return any(_has_function(keys.field) and _may_vary(keys.field)
+                   for cls in classes_within(factory) for keys in keys_of(cls).values())
+    if not isinstance(factory, FunctionType):
+        return callable(factory)
+    return bool(factory.__code__.co_names or factory.__closure__ or factory.__defaults__
+                or CodeType in map(type, factory.__code__.co_consts))
+
+
+def _keeps_stored_value(field: Any, plain: Any) -> bool:
+    """Whether an unset field gets its stored value, even if that is not its default now."""
+    return _may_vary(field) or _has_function(field) and _is_scalar(plain)
+
+
+@functools.cache
+def _is_tag(cls: type, name: str) -> bool:
+    """Whether the field's default is a Literal, by which a union may choose its member."""
+    field = keys_of(cls)[name].field
+    return is_literal(getattr(field, "annotation", None) or getattr(field, "type", None),
+                      jsonable(constant_default(field)))
 
 
 def _marked_name(name: str, path: Path) -> str:
@@ -116,18 +144,20 @@ def _copy(plain: Any) -> Any:
 
 
 def _drop_defaults(fields: Container[_Field] | None, cls: Any, members: dict[str, Any]) -> None:
-    """Removes the members that are defaults, or may have come from a function, apart from tags.
+    """Removes the members that are defaults, or may have come from a function.
 
-    Without `fields`, those that a mark names may go, and those of a dataclass.
+    Without `fields`, those that a mark names may go, and those of a dataclass, apart from tags.
     """
     unset = unset_keys(members)
     for name, path in reversed(list(stored_fields(cls, members))):
         field, plain = keys_of(cls)[name].field, at(members, path)
-        if _is_tag(field, plain) or ((cls, name) not in fields if fields is not None
-                                     else is_model(cls) and _marked_name(name, path) not in unset):
-            continue
-        if _has_function(field) and _is_scalar(plain) or _without_marks(plain, True) in (
-                jsonable(default_of(field)), _dumped_defaults(cls).get(name, dataclasses.MISSING)):
+        if fields is None:
+            may_go = not _is_tag(cls, name) and (
+                not is_model(cls) or _marked_name(name, path) in unset)
+        else:
+            may_go = (cls, name) in fields
+        if may_go and (_keeps_stored_value(field, plain) or _without_marks(plain, True) in (
+                jsonable(default_of(field)), _dumped_defaults(cls).get(name, dataclasses.MISSING))):
             remove(members, path)
 
 
@@ -141,24 +171,45 @@ def _dumped_defaults(cls: Any) -> dict[str, Any]:
         return {}
 
 
-def _drop_echoes(model: Any) -> None:
-    """A field under a key that validation overlooks would also come back as an extra."""
-    for name, keys in keys_of(model.__class__).items():
-        for key in {name, keys.written} & model.model_extra.keys():
-            if model.model_extra[key] == jsonable(getattr(model, name)):
-                del model.model_extra[key]
-                model.model_fields_set.discard(key)
+def _rekey_record(record: Any, members: dict[str, Any], by_name: bool) -> None:
+    """In a dump, an extra replaces a field with the same key. In a result, the field prevails."""
+    extra = getattr(record, "model_extra", None) or {}
+    hidden = {key: name for key, name in unread_keys(record.__class__, members).items()
+              if key in extra}
+    extras = {key: members[key] for key in hidden}
+    members.update({key: jsonable(getattr(record, name)) for key, name in hidden.items()})
+    rekey(record.__class__, members, by_name)
+    for key, each in extras.items():
+        members.setdefault(key, each)
 
 
-def _omissions(fields: list[_Field]) -> Iterator[list[_Field]]:
-    """Yields the fields, and some subsets, since a union may choose its member by any default."""
-    yield fields
-    yield from ([each for each in fields if each != kept] for kept in fields)
+def _large_omissions(fields: list[_Field]) -> Iterator[list[_Field]]:
+    """Yields all fields but the tags. Then it adds some tags, since a validator may reject them."""
+    yield [each for each in fields if not _is_tag(*each)]
+    names = dict.fromkeys(name for cls, name in fields if _is_tag(cls, name))
+    for name in names:
+        yield [each for each in fields if not _is_tag(*each) or each[1] == name]
+    if len(names) > 1:
+        yield fields
+
+
+def _partial_omissions(fields: list[_Field]) -> Iterator[list[_Field]]:
+    """Yields subsets without tags, since a union may choose its member by any default."""
+    fields = [each for each in fields if not _is_tag(*each)]
+    for kept in dict.fromkeys(name for _, name in fields):
+        yield [each for each in fields if each[1] != kept]
     yield from ([each] for each in fields)
 
 
+def _causes(error: Exception | None) -> set[object]:
+    """Returns each error that pydantic has found, or else the error's text."""
+    if not (errors := getattr(error and error.__context__, "errors", None)):
+        return {str(error)}
+    return {(each["loc"], each["msg"]) for each in errors()}
+
+
 def _fewest(fields: list[_Field], suffices: Callable[[set[_Field]], bool]) -> set[_Field]:
-    """Returns a subset that still suffices. It tries to spare the first fields first."""
+    """Returns a subset that still suffices. It tries to remove the first fields first."""
     needed, parts = set(fields), [fields]
     while parts:
         if len(part := parts.pop()) < len(needed) and suffices(needed.difference(part)):
@@ -198,21 +249,26 @@ class _Draft(NamedTuple):
     by_alias: bool
     is_rekeyed: bool = False  # Its fields move to the keys that validation reads.
 
-    def defaults(self, keeps_tags: bool, calls_functions: Callable[[Any], bool]) -> list[_Place]:
-        """Returns the fields that validation would fill in as they are, the outer ones first."""
+    def unset_fields(self, accepts: Callable[[Any, str, Any], bool]) -> list[_Place]:
+        """Returns the outer ones first. `accepts` gets a record, a field's name and its JSON."""
         return [_Place(index, key, (record.__class__, name))
                 for index, (record, members) in enumerate(records_in(self.model, self.dump))
                 for name, (key, *_) in stored_fields(record.__class__, members)
-                if _has_default(record, name, members[key], calls_functions(members[key])) and not (
-                    keeps_tags and _is_tag(keys_of(record.__class__)[name].field, members[key]))]
+                if name not in getattr(record, "model_fields_set", ())
+                and accepts(record, name, members[key])]
 
-    def unset_defaults(self, keeps_tags: bool) -> list[_Place]:
-        """Returns what a client leaves out: only fields of the models that could have marks."""
-        models = {id(members) for record, members in records_in(self.model, self.dump, False)
-                  if is_model(record.__class__)}
+    def requests(self) -> Iterator[Any]:
+        """Yields the JSON without the defaults of the models that could have marks.
+
+        The second one keeps the tags.
+        """
+        models = {id(members) for record, members
+                  in records_in(self.model, self.dump, is_dump=False) if is_model(record.__class__)}
         records = records_in(self.model, self.dump)
-        return [each for each in self.defaults(keeps_tags, lambda _: False)
-                if id(records[each.record][1]) in models]
+        omitted = [each for each in self.unset_fields(_client_omits)
+                   if id(records[each.record][1]) in models]
+        yield self.plain(Unset.OMITTED, omitted)
+        yield self.plain(Unset.OMITTED, [each for each in omitted if not _is_tag(*each.field)])
 
     def plain(self, unset: Unset, omitted: Sequence[_Place] = (), by_name: bool = False) -> Any:
         plain = self.dump
@@ -222,11 +278,11 @@ class _Draft(NamedTuple):
         for index, key, _ in omitted:
             records[index][1].pop(key, None)
         for record, members in records if self.is_rekeyed else ():
-            rekey(record.__class__, members, by_name)
+            _rekey_record(record, members, by_name)
         return _marked(self.model, plain) if unset is Unset.MARKED else plain
 
-    def is_overlooked(self) -> bool:
-        """Whether validation would overlook a field. That may pass, while it has its default."""
+    def has_unread_keys(self) -> bool:
+        """Whether validation would ignore a field. That may pass, while it has its default."""
         return not self.is_rekeyed and any(unread_keys(record.__class__, members)
                                            for record, members in records_in(self.model, self.dump))
 
@@ -234,8 +290,9 @@ class _Draft(NamedTuple):
 class Model:
     """Reads and writes one class of models.
 
-    What is stored is JSON that pydantic itself accepts, if there is any, so earlier releases can
-    read it. Of those it is the one that they have written, since checksums and timers depend on it.
+    It stores JSON that pydantic itself accepts, if there is any, so earlier releases can read it.
+    If several forms work, it prefers the one that those releases have written, because checksums,
+    `cancel` and idempotency keys compare the text.
 
     `digits_of` returns the text of a number that is being read, or None. `write_time` returns the
     text of a time.
@@ -252,6 +309,11 @@ class Model:
     def _has_one_way_aliases(self) -> bool:
         return any(not keys.reads(keys.written)
                    for each in classes_within(self._cls) for keys in keys_of(each).values())
+
+    @functools.cached_property
+    def _is_strict(self) -> bool:
+        return any(is_model(each) and each.model_config.get("strict")
+                   for each in classes_within(self._cls))
 
     def read(self, plain: Any) -> Any:
         return self._read_result(plain) if storage().is_result else self._read_stored(plain)
@@ -275,7 +337,8 @@ class Model:
         if self._has_one_way_aliases:
             visit_records(self._cls, keyed, rekey)
         fields = [(cls, name) for cls in classes_within(self._cls) for name in keys_of(cls)]
-        for omitted in itertools.chain([None], _omissions(fields)):
+        for omitted in itertools.chain([None], _large_omissions(fields),
+                                       _partial_omissions(fields)):
             try:
                 models.append(self._with_defaults(keyed, omitted) if omitted
                               else self._restored(keyed))
@@ -314,34 +377,33 @@ class Model:
             given_names: set[str] = getattr(record, "model_fields_set", set())
             for name, path in stored_fields(record.__class__, members):
                 field, stored = keys_of(record.__class__)[name].field, at(members, path)
-                if name not in given_names and _has_function(field) and (
-                        _is_scalar(stored) and stored != jsonable(getattr(record, name))):
+                if name not in given_names and _keeps_stored_value(field, stored) and (
+                        _without_marks(stored, True) != jsonable(getattr(record, name))):
                     vars(record)[name] = self._converted(stored, record, name)
                 given_names.add(name)
         return outer
 
     def _converted(self, stored: Any, record: Any, name: str) -> Any:
-        """Reads a scalar as the type of the field's new default, or else as its annotation."""
+        """Reads a scalar as the type of the field's new default, and the rest as its annotation."""
         def read_as(hint: Any) -> Any:
             root = sys.modules["pydantic"].RootModel[hint]
-            return Model(root, self._digits_of, self._write_time)._validated(stored).root
+            return Model(root, self._digits_of, self._write_time)._read_stored(stored).root
 
-        try:
-            return read_as(type(getattr(record, name)))
-        except ValueError:
-            return read_as(hints_of(record.__class__)[name])
+        if _is_scalar(stored):
+            with contextlib.suppress(ValueError):
+                return read_as(type(getattr(record, name)))
+        return read_as(hints_of(record.__class__)[name])
 
     def _validated(self, plain: Any) -> Any:
         """The JSON of pydantic has no zones, and its numbers are floats."""
         try:
             model = self._cls.model_validate_json(json.dumps(plain))
         except ValueError:
-            if (zoned := _patched(plain, None, _with_zone)) == plain:
+            if (zoned := _patched(plain, None, _with_zone)) != plain:
+                return self._cls.model_validate(zoned)
+            if not self._is_strict or (model := self._from_own_dump(plain)) is None:
                 raise
-            return self._cls.model_validate(zoned)
-        for record, _ in records_in(model, plain, False) if self._has_one_way_aliases else ():
-            if is_model(record.__class__) and record.model_extra:
-                _drop_echoes(record)
+            return model
         if self._digits_of(plain) is None:
             return model
         dumped = self._dumped(model, "python", True)
@@ -350,6 +412,19 @@ class Model:
         exact = _patched(plain, dumped, lambda number, each: (
             isinstance(each, Decimal) and self._digits_of(number) or number))
         return model if exact == plain else self._cls.model_validate_json(json.dumps(exact))
+
+    def _from_own_dump(self, plain: Any) -> Any:
+        """In strict mode, pydantic rejects even its own JSON once a `before` validator has seen it.
+
+        Returns None for any other JSON, so the model stays strict for clients.
+        """
+        text = json.dumps(plain, sort_keys=True)
+        with contextlib.suppress(ValueError):
+            model = self._cls.model_validate_json(json.dumps(plain), strict=False)
+            if text == json.dumps(model.model_dump(mode="json", by_alias=True, round_trip=True,
+                                                   exclude_unset=True), sort_keys=True):
+                return model
+        return None
 
     def _dumped(self, model: Any, mode: str, by_alias: bool) -> Any:
         try:
@@ -364,25 +439,24 @@ class Model:
         """Returns the first JSON that comes back as an equal model. Raises ValueError."""
         if not isinstance(model, _generic_of(self._cls)):
             raise ValueError(f"expected {self._cls.__name__}, not {model!r:.40}")
-        place, errors = storage(), list[Exception]()
-
-        def fits(plain: Any, is_lenient: bool = False) -> bool:
-            try:
-                json.dumps(plain, allow_nan=False)
-                self._compare(model, (self._read_stored if is_lenient else self._restored)(plain))
-            except Exception as error:  # A validator may raise anything for a default.
-                errors.append(error)
-                return False
-            return True
-
-        error = None
-        for draft, plain, is_lenient in self._candidates(model, place, fits):
-            if fits(plain, is_lenient):
+        place, reported = storage(), None
+        for draft, plain, is_lenient in self._candidates(model, place):
+            if not (error := self._round_trip_error(model, plain, is_lenient=is_lenient)):
                 return draft.plain(Unset.IGNORED, by_name=True) if place.is_result else plain
-            if draft.by_alias and not (is_lenient or draft.is_overlooked() and error):
-                error = errors[-1]  # This one is the least likely to blame an alias or a default.
-        assert error
-        raise error
+            # A later candidate has fewer defaults to blame, but its error must not blame an alias.
+            if not reported or draft.by_alias and not is_lenient and not draft.has_unread_keys():
+                reported = error
+        assert reported
+        raise reported
+
+    def _round_trip_error(self, model: Any, plain: Any, *,
+                          is_lenient: bool = False) -> Exception | None:
+        try:
+            json.dumps(plain, allow_nan=False)
+            self._compare(model, (self._read_stored if is_lenient else self._restored)(plain))
+        except Exception as error:  # A validator may raise anything for a default.
+            return error
+        return None
 
     def _drafts(self, model: Any) -> Iterator[_Draft]:
         first: list[Any] = []
@@ -396,43 +470,53 @@ class Model:
         if self._has_one_way_aliases:
             yield from (_Draft(model, each, by_alias=True, is_rekeyed=True) for each in first)
 
-    def _candidates(self, model: Any, place: Storage,
-                    fits: Callable[[Any], bool]) -> Iterator[tuple[_Draft, Any, bool]]:
+    def _candidates(self, model: Any, place: Storage) -> Iterator[tuple[_Draft, Any, bool]]:
         """Yields JSON with its draft, and whether only `_with_defaults` can read it."""
         unset, groups, tried = place.unset, [self._drafts(model)], list[_Draft]()
-        if self._has_one_way_aliases and not (unset is Unset.IGNORED or place.is_compared):
-            # A field that is overlooked would come back unset.
-            drafts = sorted(self._drafts(model), key=_Draft.is_overlooked)
-            groups = [iter([*each]) for _, each in itertools.groupby(drafts, _Draft.is_overlooked)]
+        if self._has_one_way_aliases and unset is Unset.MARKED and place.prefers_read_keys:
+            # A field that validation ignores would come back unset.
+            drafts = sorted(self._drafts(model), key=_Draft.has_unread_keys)
+            groups = [iter([*each])
+                      for _, each in itertools.groupby(drafts, _Draft.has_unread_keys)]
         for group in groups:
             start = len(tried)
             for draft in group:
                 tried.append(draft)
-                for keeps_tags in (False, True) if unset is Unset.OMITTED else ():
-                    yield draft, draft.plain(unset, draft.unset_defaults(keeps_tags)), False
+                if unset is Unset.OMITTED:
+                    yield from ((draft, each, False) for each in draft.requests())
                 yield draft, draft.plain(unset), False
             for draft in tried[start:]:
-                yield draft, self._without_invalid_defaults(draft, unset, fits), False
+                yield draft, self._without_invalid_defaults(draft, unset), False
         for draft in tried if unset is Unset.MARKED or place.is_result else ():
-            if not draft.is_overlooked():
+            if not draft.has_unread_keys():
                 yield draft, draft.plain(Unset.MARKED), True
 
-    def _without_invalid_defaults(self, draft: _Draft, unset: Unset,
-                                  fits: Callable[[Any], bool]) -> Any:
+    def _without_invalid_defaults(self, draft: _Draft, unset: Unset) -> Any:
         """Leaves out no more than it must, so that equal models have the same JSON."""
-        # A mark can keep a scalar that a function has returned.
-        defaults = draft.defaults(
-            True, lambda plain: unset is not Unset.MARKED or not _is_scalar(plain))
-
-        def without(fields: Container[_Field]) -> Any:
-            return draft.plain(unset, [each for each in defaults if each.field in fields])
-
+        defaults = draft.unset_fields(_is_restorable)
         fields = list(dict.fromkeys(each.field for each in defaults))
-        for start in [fields] if draft.is_overlooked() else _omissions(fields):
-            if fits(plain := without(start)):
-                return plain if unset is Unset.OMITTED else without(
-                    _fewest(start, lambda subset: fits(without(subset))))
-        return without(fields)
+
+        def without(omitted: Container[_Field]) -> Any:
+            return draft.plain(unset, [each for each in defaults if each.field in omitted])
+
+        @functools.cache
+        def error_without(omitted: frozenset[_Field]) -> Exception | None:
+            return self._round_trip_error(draft.model, without(omitted))
+
+        def fits(omitted: Iterable[_Field]) -> bool:
+            return not error_without(frozenset(omitted))
+
+        def omissions() -> Iterator[list[_Field]]:
+            yield from _large_omissions(fields)
+            # If an error occurs with and without the defaults, then none of them is its cause.
+            if not draft.has_unread_keys() and _causes(error_without(frozenset())).isdisjoint(
+                    _causes(error_without(frozenset(untagged)))):
+                yield from _partial_omissions(fields)
+
+        untagged = next(_large_omissions(fields))
+        if (found := next(filter(fits, omissions()), None)) is None:
+            return without(set(untagged))
+        return without(found if unset is Unset.OMITTED else _fewest(found, fits))
 
     def _zoned_text(self, plain: Any, value: Any) -> Any:
         is_time = type(plain) is str and isinstance(value, datetime)

@@ -25,7 +25,7 @@ def unset_keys(members: dict[str, Any]) -> set[str]:
 
 
 def drop_marks(plain: Any) -> None:
-    """Changes parsed JSON in place. It spares a key that is not last, or names no other members."""
+    """Changes parsed JSON in place. It keeps a key that is not last, or names no other members."""
     parts = [plain]
     for each in parts:
         if type(each) is dict and [*each][-1:] == [MARK] and set() < unset_keys(each) < set(each):

@@ -216,7 +216,7 @@ class TaskWorker:
             self.report_timeouts(before)
 
     def _return(self, attempt: _Attempt, value: object) -> None:
-        with Storage(lambda: attempt.request.get("level", 0), log_once):
+        with Storage(lambda: attempt.request.get("level", 0), log_once, prefers_read_keys=True):
             result = returned(self._application.task(attempt.request["name"]), value)
         self._finish(attempt, result,
                      RuntimeError(result.text) if result.end == TaskEnd.UNSTORABLE else None)

@@ -59,16 +59,13 @@ class GaveUp(Exception):
         return str(self)
 
 
-def _hidden(name: str) -> Callable[[Callable[..., None]], Handler]:
+def _hidden(name: str, *, keeps_marks: bool = False) -> Callable[[Callable[..., None]], Handler]:
     """The function only declares the parameters. workflow_type.py has what the handler does."""
-    return functools.partial(Handler, object, name)
+    return functools.partial(Handler, object, name, keeps_marks=keeps_marks)
 
 
-@_hidden("#reply")
+@_hidden("#reply", keeps_marks=True)
 def REPLY(_: object, outcome: Any, position: int, label: str) -> None: ...
-
-
-REPLY.signature.keeps_marks = True
 
 
 @_hidden("#timeout")
