@@ -634,6 +634,20 @@ def test_a_strict_model_converts_nothing_for_a_client():
             Form(Strict).read({"size": wrong})
 
 
+def test_a_strict_model_with_a_before_validator_stores_a_set_in_any_order():
+    class Tagged(pydantic.BaseModel, strict=True):
+        tags: set[str]
+
+        @pydantic.model_validator(mode="before")
+        @classmethod
+        def unchanged(cls, given):
+            return given
+
+    for count in range(2, 40):
+        tagged = Tagged(tags={f"tag{each}" for each in range(count)})
+        assert Form(Tagged).read(Form(Tagged).write(tagged)) == tagged
+
+
 def test_a_set_field_that_comes_back_unset_is_a_warning():
     class Hidden(pydantic.BaseModel):
         size: int = pydantic.Field(0, exclude=True)

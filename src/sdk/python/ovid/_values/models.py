@@ -241,6 +241,16 @@ def _with_zone(plain: Any, _: object) -> Any:
         return plain
 
 
+def _unordered_text(plain: Any) -> str:
+    """Returns JSON with sorted keys and sorted arrays, since an array may stand for a set."""
+    if type(plain) is dict:
+        members = (f"{json.dumps(key)}:{_unordered_text(each)}" for key, each in plain.items())
+        return "{" + ",".join(sorted(members)) + "}"
+    if type(plain) is list:
+        return "[" + ",".join(sorted(map(_unordered_text, plain))) + "]"
+    return json.dumps(plain)
+
+
 class _Draft(NamedTuple):
     """A dump of a model, from which the candidates for its JSON are made."""
 
@@ -418,11 +428,10 @@ class Model:
 
         Returns None for any other JSON, so the model stays strict for clients.
         """
-        text = json.dumps(plain, sort_keys=True)
         with contextlib.suppress(ValueError):
             model = self._cls.model_validate_json(json.dumps(plain), strict=False)
-            if text == json.dumps(model.model_dump(mode="json", by_alias=True, round_trip=True,
-                                                   exclude_unset=True), sort_keys=True):
+            own = model.model_dump(mode="json", by_alias=True, round_trip=True, exclude_unset=True)
+            if _unordered_text(own) == _unordered_text(plain):
                 return model
         return None
 
