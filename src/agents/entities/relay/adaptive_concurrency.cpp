@@ -44,22 +44,23 @@ bool AdaptiveConcurrency::has_room(TaskClass task_class) const {
   return running == 0 || retries_.running + overdue_.size() < slots;
 }
 
+bool AdaptiveConcurrency::is_recent(std::optional<base::Time> time) const {
+  return time && (now_ - *time) / timeout_ < kPeriodTimeouts;
+}
+
 bool AdaptiveConcurrency::is_exempt(TaskClass task_class, base::Time due) const {
   if (task_class == TaskClass::New || !exempts_retries_ ||
       retries_.running >= ceiling_ * kRetryShareMax)
     return false;
   if (task_class == TaskClass::TimedOutOnce) return true;
-  const auto is_recent = [this](base::Time time) {
-    return (now_ - time) / timeout_ < kPeriodTimeouts;
-  };
   const bool is_quiet =
       wall_clock_ / timeout_ % kPeriodTimeouts >= kPeriodTimeouts - kQuietTimeouts;
   // A retry that has barely succeeded suggests that the worker is overloaded.
-  if (is_quiet || (slow_retry_end_ && is_recent(*slow_retry_end_))) return false;
+  if (is_quiet || is_recent(slow_retry_end_)) return false;
   // A first retry must not overtake a later one that was due before it.
   if (due <= first_retry_start_) return true;
   // The waits double from round to round, so retries cannot keep up an overload that they cause.
-  return !is_recent(due) && now_ - due >= due - timeouts_since_;
+  return !is_recent(due) && now_ - due >= due - backlog_since_;
 }
 
 std::optional<base::Time> AdaptiveConcurrency::awaits_until(OutboxId task) const {
@@ -120,7 +121,6 @@ void AdaptiveConcurrency::succeed(const Slot& slot, base::Time now) {
 
 void AdaptiveConcurrency::time_out(const Slot& slot, base::Time now) {
   release(slot);
-  if (timed_out_.empty()) timeouts_since_ = now;
   timed_out_[slot.task] =
       slot.task_class == TaskClass::New ? TaskClass::TimedOutOnce : TaskClass::TimedOutAgain;
   // An attempt that a quick one has overtaken was not slowed by the load.
@@ -162,6 +162,8 @@ bool AdaptiveConcurrency::note_exit(OutboxId task, std::uint32_t attempt) {
 
 bool AdaptiveConcurrency::note_waiting(TaskClass task_class) {
   base::check(!has_room(task_class), "a task waits only at its limit");
+  if (task_class != TaskClass::New && !is_recent(std::exchange(retry_waited_at_, now_)))
+    backlog_since_ = now_;
   return window_of(task_class).limit < ceiling_ && !std::exchange(is_throttled_, true);
 }
 

@@ -89,6 +89,7 @@ class AdaptiveConcurrency {
   };
 
   Window& window_of(TaskClass task_class) { return task_class == TaskClass::New ? new_ : retries_; }
+  bool is_recent(std::optional<base::Time> time) const;
   void set_limit(Window& window, double limit) const;
   void lower_limits(const Slot& slot, base::Time now);
   void look_for_outage(const Slot& slot, bool is_overtaken);
@@ -109,7 +110,10 @@ class AdaptiveConcurrency {
   base::Time first_retry_start_ = base::Time::min();
   // The latest end of a retry that has needed over half of its timeout to succeed.
   std::optional<base::Time> slow_retry_end_;
-  base::Time timeouts_since_{};  // The time since which `timed_out_` has had tasks.
+  // The latest time at which a retry has waited for room, and the time since which that has gone on
+  // without a long break.
+  std::optional<base::Time> retry_waited_at_;
+  base::Time backlog_since_{};
   // The two clocks at the latest update.
   base::Time now_{};
   base::Duration wall_clock_{};

@@ -249,15 +249,18 @@ TEST(AdaptiveConcurrency, TheRoundsOfExemptRetriesBecomeRarerWhileNoneSucceeds) 
       limit.time_out(slot, now += kLoadTimeout);
       limit.update(true, now, {});
     }
-  const auto is_exempt_after = [&](base::Time due, int timeouts) {
-    limit.update(true, due + timeouts * kLoadTimeout, {});
-    return limit.is_exempt(TaskClass::TimedOutAgain, due);
+  limit.begin({{}, 0}, 3, now);  // It takes the only slot.
+  const auto timeouts_until_exempt = [&] {
+    const base::Time due = now += kLoadTimeout;
+    for (;; now += kLoadTimeout) {
+      limit.update(true, now, {});
+      if (limit.is_exempt(TaskClass::TimedOutAgain, due)) return (now - due) / kLoadTimeout;
+      limit.note_waiting(TaskClass::TimedOutAgain);
+    }
   };
-  EXPECT_FALSE(is_exempt_after(now, 90));
-  EXPECT_TRUE(is_exempt_after(now, 100));
-  now += 100 * kLoadTimeout;
-  EXPECT_FALSE(is_exempt_after(now, 190));
-  EXPECT_TRUE(is_exempt_after(now, 200));
+  for (const int expected : {32, 33, 67, 135}) EXPECT_EQ(timeouts_until_exempt(), expected);
+  now += 1h;
+  EXPECT_EQ(timeouts_until_exempt(), 32) << "a later backlog begins anew";
 }
 
 TEST_P(TaskLoad, ARecoveredProviderIsNotHeldBackByOneThatIsStillDown) {
