@@ -746,8 +746,8 @@ def test_a_result_warns_of_what_clients_do_not_get(load, caught):
         "Store.put: the result has the computed field Outer.total"]
 
 
-def test_a_service_keeps_unset_fields_and_logs_what_clients_do_not_get(load, service, monkeypatch):
-    monkeypatch.setenv("PYTHONPATH", os.path.dirname(pydantic.__path__[0]))
+def test_a_service_keeps_unset_fields_and_logs_what_clients_do_not_get(load, service):
+    service.environment["PYTHONPATH"] = os.path.dirname(pydantic.__path__[0])
     app = application_of(load, UNSEEN + """
 class Round(ovid.Workflow):
     @ovid.public
