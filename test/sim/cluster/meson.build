@@ -13,8 +13,8 @@ foreach line : fs.read('campaigns.ini').split('\n')
     simulator = simulators.get(name.split()[0], ovid)
     campaign = ['-B', files('campaign_test.py'), simulator, name]
     is_slow = name in ['two levels', 'bank two levels', 'bank progress', 'bank draining versions',
-      'bank draining changes', 'bank wrong clocks', 'auctions http', 'auctions changes',
-      'three zones']
+      'bank draining changes', 'bank slow workers', 'bank wrong clocks', 'auctions http',
+      'auctions changes', 'three zones']
     if name != 'next release'
       test('campaign ' + name, python, args: campaign, timeout: 600,
         suite: is_slow ? ['sim', 'regular'] : ['sim', 'quick'])

@@ -180,9 +180,8 @@ void HandlerWorker::report(const entities::FailureReport& failure) {
 }
 
 void HandlerWorker::send_reports() {
-  HandlerProcess* const process = queue_.process();
-  if (!process || !process->lifecycle().is_ready()) return;
-  for (const entities::FailureReport& failure : reports_) process->report(failure);
+  if (!is_ready()) return;
+  for (const entities::FailureReport& failure : reports_) queue_.process()->report(failure);
   reports_.clear();
 }
 
@@ -208,7 +207,7 @@ void HandlerWorker::wait_for(RunId id) {
   for (base::Time now = began; is_running(id) && now < began + kHandlerWaitMax;
        now = parts_.now()) {
     queue_.dispatch(now);
-    if (queue_.busy_since() == base::kNever || !queue_.process()->lifecycle().is_ready()) return;
+    if (queue_.busy_since() == base::kNever || !is_ready()) return;
     const base::Time until = std::min(queue_.busy_since(), began) + kHandlerWaitMax;
     if (!queue_.process()->wait(std::max(until, now) - now)) return;
   }
@@ -237,9 +236,7 @@ const entities::Event* HandlerWorker::running_for(base::Duration time) const {
 }
 
 std::size_t HandlerWorker::runs_ahead_max() const {
-  const HandlerProcess* process = queue_.process();
-  if (!process || !process->lifecycle().is_ready() || !process->is_pipelined() || is_late())
-    return 0;
+  if (!is_ready() || !queue_.process()->is_pipelined() || is_late()) return 0;
   return static_cast<std::size_t>(
       std::min(kRunsAheadTimeMax / std::max(mean_run_time_, base::Duration(1)), kRunsAheadMax));
 }

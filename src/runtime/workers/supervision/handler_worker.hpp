@@ -50,6 +50,7 @@ class HandlerWorker : public entities::HandlerRunner {
   void reset_breakers() override;
   void report(const entities::FailureReport& failure) override;
 
+  bool is_ready() const { return queue_.is_ready(); }
   /// Call it when the process has sent or printed something, and at the deadline.
   void work(base::Time now);
   base::Time deadline() const { return queue_.deadline(); }

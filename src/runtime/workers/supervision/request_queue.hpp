@@ -55,6 +55,7 @@ class RequestQueue {
   base::Time deadline() const;
 
   bool empty() const { return requests_.empty(); }
+  bool is_ready() const { return process_ && process_->lifecycle().is_ready(); }
   Id first() const { return requests_.front().id; }
   /// Returns the process, which may be null, or not ready.
   HandlerProcess* process() const { return process_.get(); }
@@ -70,7 +71,6 @@ class RequestQueue {
     int interruptions = 0;
   };
 
-  bool is_ready() const { return process_ && process_->lifecycle().is_ready(); }
   bool can_send() const;
   void lose_process();
   /// Takes the requests back from a process that will not answer them.

@@ -13,6 +13,7 @@
 #include "verify/sim/service/checkers/attempt_checker.hpp"
 #include "verify/sim/service/checkers/entity_checker.hpp"
 #include "verify/sim/service/checkers/expiry_checker.hpp"
+#include "verify/sim/service/checkers/handover_checker.hpp"
 #include "verify/sim/service/checkers/http_checker.hpp"
 #include "verify/sim/service/checkers/leader_checker.hpp"
 #include "verify/sim/service/checkers/message_checker.hpp"
@@ -71,6 +72,7 @@ ServiceRun::ServiceRun(Scenario varied, std::uint64_t of)
   plugins_.push_back(make_wrong_clocks(*this));
   plugins_.push_back(std::make_unique<FakeTasks>(*this));
   plugins_.push_back(make_late_handlers(*this));
+  plugins_.push_back(make_handover_checker(*this));
   plugins_.push_back(std::make_unique<EntityChecker>(*this));
   plugins_.push_back(make_attempt_checker(*this));
   plugins_.push_back(std::make_unique<HttpChecker>(*this));

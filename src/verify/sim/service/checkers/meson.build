@@ -11,6 +11,7 @@ sim_service_checkers_files = files(
   'explorer_model.cpp',
   'expiry_checker.cpp',
   'group_checker.cpp',
+  'handover_checker.cpp',
   'history_checker.cpp',
   'http_checker.cpp',
   'inspection.cpp',

@@ -78,6 +78,11 @@ struct WorkerFaults {
     return std::min(now() + std::chrono::milliseconds(1 + random(ms_max)),
                     std::max(quiet(), now()));
   }
+  /// Returns when the first workers of a box that starts now will have greeted.
+  base::Time end_of_first_start() const {
+    if (now() >= quiet() || start_random(2) == 0) return now();
+    return std::min(now() + std::chrono::milliseconds(start_random(8000)), quiet());
+  }
 
   void report(const std::string& fault, const std::string& subject) {
     has_begun = true;
@@ -90,11 +95,13 @@ struct WorkerFaults {
 
   ServiceRun& run;
   const app::RandomBelow random;
+  const app::RandomBelow start_random = generator_of(run.seed ^ 0x736c6f77);
   const bool is_enabled;
   const std::uint64_t odds;  // against a fault, for each handler
   const Bug bug;
   const bool is_pipelined;
   bool has_begun = false;
+  base::Time changed_at{};  // See last_worker_change().
 };
 
 /// What the successive processes of one worker have in common.
@@ -103,6 +110,7 @@ struct SimulatedProgram {
   const std::string agent;
   const std::shared_ptr<entities::Application> code;
   const std::uint32_t version;
+  const base::Time first_greeting;
   /// Only these handlers have hung or kept crashing, so the supervision must fail no other.
   std::set<std::pair<entities::EntityId, std::string>> culprits{};
   int deaths = 0;  // since a handler has last finished
@@ -116,8 +124,9 @@ class SimulatedProcess final : public workers::HandlerProcess {
     const bool fails = program.deaths > 0 && now + std::chrono::seconds(5) < faults_.quiet() &&
                        faults_.random(4) == 0;
     if (fails) faults_.report("worker unavailable", program.agent);
-    fate_ = {fails ? Fate::Kind::Crashes : Fate::Kind::Succeeds,
-             program.deaths > 0 ? faults_.some_time_later() : now};
+    fate_ = {
+        fails ? Fate::Kind::Crashes : Fate::Kind::Succeeds,
+        program.deaths > 0 ? faults_.some_time_later() : std::max(now, program.first_greeting)};
   }
 
   bool is_pipelined() const override { return faults_.is_pipelined; }
@@ -126,7 +135,7 @@ class SimulatedProcess final : public workers::HandlerProcess {
   }
   void kill(workers::Lifecycle::Ending reason) override { state().kill(std::move(reason)); }
   void work(base::Time /*now*/) override {
-    if (lifecycle().is_killed()) state().exit({});
+    if (lifecycle().is_killed()) end({});
     wait({});
   }
   base::Time deadline() const override {
@@ -187,14 +196,22 @@ class SimulatedProcess final : public workers::HandlerProcess {
     return fate;
   }
 
+  void end(workers::Lifecycle::Ending ending) {
+    faults_.changed_at = faults_.now();
+    state().exit(std::move(ending));
+  }
+
   void meet(Fate fate) {
     using Death = workers::Lifecycle::Cause;
     if (fate.kind != Fate::Kind::Succeeds) {
       ++program_.deaths;
-      return state().exit(
+      return end(
           {fate.kind == Fate::Kind::Crashes ? Death::Crash : Death::Interruption, "has ended"});
     }
-    if (!lifecycle().has_greeted()) return state().greet();
+    if (!lifecycle().has_greeted()) {
+      if (faults_.now() > lifecycle().started()) faults_.changed_at = faults_.now();
+      return state().greet();
+    }
     program_.deaths = 0;
     const OnFinished on_finished = std::move(requests_.front().second);
     requests_.pop_front();
@@ -303,15 +320,22 @@ class LateHandlers final : public Plugin {
                                 const std::string& agent, const std::string& type,
                                 const std::shared_ptr<entities::Application>& code) {
           std::shared_ptr<SimulatedWorker>& worker = box->workers[{agent, type}];
-          if (!worker)
-            worker = std::make_shared<SimulatedWorker>(
-                SimulatedProgram{faults_, agent, code, find_kind(type)->version}, box->number);
+          if (worker) return worker;
+          worker = std::make_shared<SimulatedWorker>(
+              SimulatedProgram{faults_, agent, code, find_kind(type)->version, box->first_greeting},
+              box->number);
+          worker->work(faults_.now());  // A real worker has been running since its box started.
           return worker;
         });
   }
 
   void started(SimulatedBox& box) override {
-    if (faults_.is_enabled) (boxes_[box.number] = next_box_)->number = box.number;
+    if (!faults_.is_enabled) return;
+    BoxProcess& process = *(boxes_[box.number] = next_box_);
+    process.number = box.number;
+    process.first_greeting = faults_.end_of_first_start();
+    if (process.first_greeting > faults_.now() && has_application())
+      faults_.report("worker slow to start", "box " + box.name);
   }
 
   /// A box runs handlers only at the end of a turn.
@@ -325,9 +349,31 @@ class LateHandlers final : public Plugin {
 
   bool has_had_fault() const { return faults_.has_begun; }
 
+  bool has_worker(cluster::BoxNumber box) const {
+    if (!faults_.is_enabled) return true;
+    const BoxProcess& process = *boxes_.at(box);
+    return faults_.now() >= process.first_greeting &&
+           std::ranges::all_of(process.workers,
+                               [](const auto& each) { return each.second->is_ready(); });
+  }
+
+  base::Time last_change() const {
+    base::Time last = faults_.changed_at;
+    for (const auto& [number, process] : boxes_)
+      if (process->first_greeting <= faults_.now()) last = std::max(last, process->first_greeting);
+    return last;
+  }
+
  private:
+  bool has_application() const {
+    return std::ranges::any_of(faults_.run.grid.agents, [this](const auto& each) {
+      return faults_.run.kind_of(each.first).application != nullptr;
+    });
+  }
+
   struct BoxProcess {
     cluster::BoxNumber number = 0;
+    base::Time first_greeting{};  // Its workers have started by then.
     /// The key is the name and the type of an agent.
     std::map<std::pair<std::string, std::string>, std::shared_ptr<SimulatedWorker>> workers{};
   };
@@ -345,6 +391,14 @@ std::unique_ptr<Plugin> make_late_handlers(ServiceRun& run) {
 
 bool has_had_worker_fault(const ServiceRun& run) {
   return run.find<LateHandlers>()->has_had_fault();
+}
+
+bool has_worker(const ServiceRun& run, cluster::BoxNumber box) {
+  return run.find<LateHandlers>()->has_worker(box);
+}
+
+base::Time last_worker_change(const ServiceRun& run) {
+  return run.find<LateHandlers>()->last_change();
 }
 
 }  // namespace ovid::service_sim
