@@ -85,7 +85,7 @@ _PURE: Dict[str, Set[str]] = {
     "agents/kinds/examples": _KIND,
     "runtime/gateways/protocol": {*_AGENT, _LAYOUT, _KVS},
     "runtime/gateways/http": {*_AGENT, _LAYOUT, _ENTITIES, "runtime/gateways/protocol"},
-    "runtime/workers/supervision": {"core/agent", _ENTITIES},
+    "runtime/workers/supervision": {"core/agent", _LAYOUT, _ENTITIES},
     "runtime/operator": {*_CLUSTER, "core/store", _LAYOUT, _BOX, _CONFIG, _ENTITIES, _KVS,
                          "runtime/gateways/protocol"},
     "runtime/operator/salvage": {*_CLUSTER, "core/store", _LAYOUT, _MACHINE, _REPLICA, _BOX, _KVS,

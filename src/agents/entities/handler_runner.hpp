@@ -65,7 +65,6 @@ class HandlerRunner {
   virtual bool is_running(RunId id) const = 0;
   /// Returns whether a new run would have to wait for a slow one, or for a process.
   virtual bool is_late() const = 0;
-  virtual bool is_unavailable() const = 0;
   /// Returns how many runs are worth starting before their steps.
   virtual std::size_t runs_ahead_max() const = 0;
   /// Returns how much longer the event's handler is Suspended. If the result is negative, the

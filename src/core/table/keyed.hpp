@@ -75,8 +75,6 @@ class Keyed {
   /// Returns whether the last step was postponed for a fresh time. The group then repeats it after
   /// a round of clock readings, and does not count its use of the stale time.
   virtual bool awaits_round() const = 0;
-  /// Returns whether this box cannot run the agent's code for now, so that another should lead.
-  virtual bool is_unavailable() const { return false; }
 };
 
 }  // namespace ovid::table

@@ -24,7 +24,9 @@ void Shutdown::begin_turn(base::Time now) {
     poll_at_ = {};
     host_.begin_handover();
   } else if (is_overdue(now) && !std::exchange(has_logged_drain_, true)) {
-    host_.log("waiting for running tasks before the box stops; another signal stops it at once");
+    host_.log(
+        "waiting for running tasks or for the workers of a successor before the box stops; "
+        "another signal stops it at once");
   }
 }
 

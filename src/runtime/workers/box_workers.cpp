@@ -50,6 +50,16 @@ std::string unavailability_text(const Restarts& restarts, const entities::Worker
       file.filename().string(), cause);
 }
 
+/// A box that a change removes from the agent may have to lead until its replicas have moved.
+bool may_lead(const cluster::Layout& layout, const std::string& agent, const std::string& box) {
+  if (std::ranges::count(layout.spec.agents.at(agent).boxes, box) > 0) return true;
+  const auto number = layout.spec.boxes.find(box);
+  return number != layout.spec.boxes.end() &&
+         std::ranges::any_of(layout.groups, [&](const auto& each) {
+           return each.second.agent == agent && each.second.is_on(number->second);
+         });
+}
+
 }  // namespace
 
 std::shared_ptr<HandlerWorker> BoxWorkers::handler_worker(const Key& key) {
@@ -127,19 +137,29 @@ std::unique_ptr<cluster::Relay> BoxWorkers::make_relay(cluster::Relay::Parts box
   return entities::make_relay(std::move(box), kind.application, std::move(worker));
 }
 
-void BoxWorkers::follow(const cluster::Spec& spec, const std::string& box) {
+cluster::WorkerState BoxWorkers::state_of(const std::string& agent, const std::string& type) const {
+  const Key key(agent, type);
+  const auto handlers = handlers_.find(key);
+  if (handlers == handlers_.end()) return cluster::WorkerState::Unavailable;
+  const auto tasks = tasks_.find(key);
+  if (tasks == tasks_.end() || tasks->second->is_ready()) return handlers->second->state();
+  return std::max(handlers->second->state(), tasks->second->restarts().can_start()
+                                                 ? cluster::WorkerState::Restarting
+                                                 : cluster::WorkerState::WithoutTasks);
+}
+
+void BoxWorkers::follow(const cluster::Layout& layout, const std::string& box) {
   if (WorkerLoader* loader = worker_loader(kinds_)) loader->begin_serving();
   std::set<Key> wanted;
-  for (const auto& [name, agent] : spec.agents) {
-    if (agent.logging != cluster::Logging::Keyed || std::ranges::count(agent.boxes, box) == 0)
-      continue;
+  for (const auto& [name, agent] : layout.spec.agents) {
+    if (agent.logging != cluster::Logging::Keyed || !may_lead(layout, name, box)) continue;
     const app::AgentKind& kind = app::kind_of(kinds_, agent.type);
     if (!kind.application) continue;
     const Key& key = *wanted.emplace(name, agent.type).first;
     handler_worker(key);
     if (!kind.application->schema().tasks.empty()) task_worker(key);
   }
-  has_layout_ |= !spec.agents.empty();
+  has_layout_ |= !layout.spec.agents.empty();
   const auto is_unused = [&](const auto& each) {
     return !wanted.contains(each.first) && each.second.use_count() == 1;
   };

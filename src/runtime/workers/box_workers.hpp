@@ -42,9 +42,11 @@ class BoxWorkers final : public net::Source {
   cluster::FindKind with_handler_workers(cluster::FindKind find);
   /// For cluster::Settings::make_relay.
   std::unique_ptr<cluster::Relay> make_relay(cluster::Relay::Parts box);
+  /// For cluster::Settings::worker_state.
+  cluster::WorkerState state_of(const std::string& agent, const std::string& type) const;
   /// Starts the workers that this box needs, and ends those that nothing uses any more. From
   /// the first call on, the box counts as serving.
-  void follow(const cluster::Spec& spec, const std::string& box);
+  void follow(const cluster::Layout& layout, const std::string& box);
   /// The meters learn of handlers that exceed their deadlines.
   void report_to(FindMeter find) { find_meter_ = std::move(find); }
   /// Asks the circuit breakers of an application; see HandlerWorker::hanging_methods().

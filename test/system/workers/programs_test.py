@@ -235,6 +235,50 @@ class Boxes(unittest.TestCase):
         wait_until(lambda: call("/Probe/k/read?expression=count,VERSION") == (200, [2, 2]),
                    "the new version")
 
+    def test_a_stopping_leader_passes_over_a_box_whose_worker_is_starting(self):
+        service = self.service = self.enterContext(Program("abc"))
+        service.install("def answer(request):\n", PLANNED_START).start_all()
+        run("count")
+        # The first process for handlers only describes the program.
+        for role, earlier in ("handlers", "\n"), ("tasks", ""):
+            leader = service.leader()
+            slow, other = sorted(set(PORTS) - {leader})
+            service.stop(slow)
+            (service.directory / role).write_text(f"{earlier}wait_for('{role} may start')")
+            service.start(slow)
+            wait_until(lambda: "is starting" in " ".join(service.status()["problems"]), "a start")
+            service.stop(leader)
+            self.assertEqual(run("1 + 1", box=slow), (200, 2))
+            self.assertEqual(service.leader(), other)
+            (service.directory / f"{role} may start").touch()
+            service.start(leader)
+            service.wait_healthy()
+
+    def test_replicas_stay_with_their_workers_until_a_new_box_has_its_own(self):
+        service = self.service = self.enterContext(Program("abc"))
+        service.install("def answer(request):\n", PLANNED_START).start_all()
+        run("count")
+        leader = service.leader()
+        other, slow = sorted(set(PORTS) - {leader})
+        service.stop(slow)
+        (service.directory / "tasks").write_text("wait_for('it may start')")
+        service.start(slow)
+        wait_until(lambda: "is starting" in " ".join(service.status()["problems"]), "a start")
+        settings = service.settings()
+        settings["agents"]["it"].update(boxes=[slow], replicas=1)
+        service.configure(settings)
+        service.spawn("apply", "apply", service.file, "--yes")
+        service.await_log("none of its new boxes has started its workers", box="apply")
+        service.stop(leader)
+        self.assertEqual(run("1 + 1", box=slow), (200, 2))
+        self.assertEqual(service.leader(), other)
+        self.assertIn("has started its workers", service.run("status", service.file).stdout)
+        (service.directory / "it may start").touch()
+        service.start(leader)
+        self.assertEqual(service.processes["apply"].wait(TIMEOUT), 0)
+        service.stop("apply")
+        self.assertEqual(service.leader(), slow)
+
     def test_a_dry_run_decodes_the_entities(self):
         service = self.start()
         run("count")

@@ -52,7 +52,6 @@ class HandlerRuns {
   /// Returns whether the handler of the latest postponed step is still running.
   bool is_waiting() const { return awaited_ && runner_->is_running(*awaited_); }
 
-  bool is_unavailable() const { return runner_ && runner_->is_unavailable(); }
   std::optional<base::Duration> suspension_of(const Event& event) const {
     return runner_ ? runner_->suspension_of(event, deadline_) : std::nullopt;
   }

@@ -27,7 +27,6 @@ class Host final : public agent::Agent, public table::Keyed {
   void imported(std::string_view page, base::Duration shift, agent::Effects& effects) override;
   bool is_waiting() const override { return runs_.is_waiting(); }
   bool awaits_round() const override { return awaits_round_; }
-  bool is_unavailable() const override { return runs_.is_unavailable(); }
 
   const std::shared_ptr<Application>& application() const { return state_.application; }
   /// Call it before the first step. Otherwise the host runs the handlers on its own thread.

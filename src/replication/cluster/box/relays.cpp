@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <chrono>
 #include <utility>
+#include <vector>
+
+#include "replication/cluster/layout/agent_versions.hpp"
 
 namespace ovid::cluster {
 namespace {
@@ -172,6 +175,19 @@ bool Relays::is_busy(const std::string& agent) const {
          });
 }
 
+bool Relays::lacks_successor(const std::string& agent) const {
+  return std::ranges::any_of(relays_, [&](const auto& each) {
+    const ReplicaStatus* own = status_of(box_.up, box_.self, each.first);
+    if (each.second.agent != agent || !own) return false;
+    std::vector<BoxNumber> staying = boxes_of(own->voters);
+    std::erase_if(staying, [this](BoxNumber box) {
+      return box == box_.self || !box_.up.contains(box) || is_leaving(box_.up, box);
+    });
+    return 2 * staying.size() > own->voters.size() &&
+           await_workers(box_.up, each.first, staying, own->code.logged);
+  });
+}
+
 bool Relays::has_majority(const std::string& agent) const {
   return std::ranges::any_of(box_.latest.groups, [&](const auto& each) {
     const GroupPlan& plan = each.second;
@@ -195,7 +211,7 @@ bool Relays::needs_box(base::Duration waited) const {
     const auto& [agent, spec] = each;
     return spec.logging == Logging::Keyed &&
            waited < with_drain_margin(drain_time(agent, spec.type)) && has_majority(agent) &&
-           (is_busy(agent) || peer_needs_vote(agent));
+           (is_busy(agent) || lacks_successor(agent) || peer_needs_vote(agent));
   });
 }
 

@@ -32,7 +32,8 @@ class Relays {
   base::Time deadline() const;
   /// Adds the claims of this box to its report, and the status of its relay to each replica.
   void complete(Report& own) const;
-  /// Returns whether running tasks still need a box that has been draining for this long.
+  /// Returns whether running tasks, or shards without a successor, still need a box that has been
+  /// draining for this long.
   bool needs_box(base::Duration waited) const;
 
  private:
@@ -57,6 +58,8 @@ class Relays {
   Running& running_for(GroupId group, const Wiring& wiring);
   bool may_start_tasks(GroupId group, Running& running);
   bool is_busy(const std::string& agent) const;
+  /// Returns whether this box serves a shard whose other voters are waiting for their workers.
+  bool lacks_successor(const std::string& agent) const;
   bool has_majority(const std::string& agent) const;
 
   Context& box_;

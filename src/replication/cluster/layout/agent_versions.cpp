@@ -156,6 +156,23 @@ bool can_any_lead(const Reports& reports, GroupId group, const std::vector<BoxNu
   });
 }
 
+bool await_workers(const Reports& reports, GroupId group, const std::vector<BoxNumber>& boxes,
+                   AgentVersion version) {
+  std::optional<WorkerState> successor;
+  WorkerState other = WorkerState::Unavailable;
+  for (const auto& [box, report] : reports) {
+    const ReplicaStatus* status = status_of(reports, box, group);
+    if (!status || status->epoch == 0) continue;
+    const CodeStatus& code = status->code;
+    if (std::ranges::count(boxes, box) == 0) {
+      if (code.can_run(version)) other = std::min(other, code.worker);
+    } else if (code.can_run(version) || code.is_due) {
+      successor = std::min(successor.value_or(code.worker), code.worker);
+    }
+  }
+  return successor && other < *successor;
+}
+
 std::string founder_refusal(const Layout& layout, const Reports& reports, const std::string& agent,
                             const std::vector<BoxNumber>& boxes, AgentVersion version) {
   if (is_held(layout, agent, version))

@@ -38,6 +38,10 @@ std::string awaited_version(const Layout& layout, const Reports& reports, const 
 /// False if all of these boxes are known to have other code than this version.
 bool can_any_lead(const Reports& reports, GroupId group, const std::vector<BoxNumber>& boxes,
                   AgentVersion version);
+/// Returns whether a replica with this version has better workers than all those on `boxes` that
+/// could succeed it.
+bool await_workers(const Reports& reports, GroupId group, const std::vector<BoxNumber>& boxes,
+                   AgentVersion version);
 /// Why a box with this version must not found the groups of a restore: it would switch them alone,
 /// although the switch is held, or most of `boxes` have older code. Empty if it may.
 std::string founder_refusal(const Layout& layout, const Reports& reports, const std::string& agent,

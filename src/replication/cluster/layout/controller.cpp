@@ -49,13 +49,30 @@ std::string awaited_box(const Layout& layout, const Reports& reports) {
   return awaited_fence(layout, reports);
 }
 
+/// Returns the leader of a new shard, if the leader of another shard has better workers.
+std::optional<BoxNumber> leader_without_workers(const Layout& layout, const Reports& reports,
+                                                GroupId shard) {
+  const auto workers_of = [&](GroupId group) {
+    const auto leader = leader_of(reports, group);
+    return leader ? status_of(reports, *leader, group)->code.worker : WorkerState::Unavailable;
+  };
+  for (const auto& [id, plan] : layout.groups)
+    if (plan.agent == layout.groups.at(shard).agent && workers_of(id) < workers_of(shard))
+      return leader_of(reports, shard);
+  return std::nullopt;
+}
+
 std::string awaited_replicas(const Layout& layout, const Reports& reports) {
   for (const GroupId id : layout.change->placing) {
     const std::vector<BoxNumber>& boxes = layout.groups.at(id).boxes;
     const ReplicaStatus* status = settled_status(layout, reports, id);
     if (status && std::ranges::is_permutation(boxes, boxes_of(status->voters))) {
+      if (!layout.groups.at(id).slots.empty()) continue;
+      if (const auto leader = leader_without_workers(layout, reports, id))
+        return fmt::format("waiting for the workers of {} on box {} to start",
+                           layout.group_name(id), layout.box_name(*leader));
       // Otherwise a new shard would drop the first messages of the keys that it gets.
-      if (status->connected || !layout.groups.at(id).slots.empty()) continue;
+      if (status->connected) continue;
       return "waiting for " + layout.group_name(id) + " to connect to its routes";
     }
     std::string text = "moving the replicas of " + layout.group_name(id);
@@ -63,6 +80,8 @@ std::string awaited_replicas(const Layout& layout, const Reports& reports) {
       if (!reports.contains(box)) text += "; box " + layout.box_name(box) + " is down";
     if (status && !can_any_lead(reports, id, boxes, status->code.logged))
       text += fmt::format("; none of its new boxes has version {}", status->code.logged);
+    if (status && await_workers(reports, id, boxes, status->code.logged))
+      text += "; none of its new boxes has started its workers";
     return text;
   }
   return {};

@@ -8,11 +8,19 @@
 
 namespace ovid::cluster {
 
+/// The state of the workers that run an application's code on one box, from the best to the worst.
+enum class WorkerState : std::uint8_t {
+  Ready,
+  Restarting,    ///< The process of a worker has ended, and the next one is starting.
+  WithoutTasks,  ///< The task worker has yet to start for the first time, or cannot start.
+  Unavailable,   ///< The same holds for the handler worker.
+};
+
 /// Compared field by field, in this order. Unless it is Ready, the other fields are zero.
 struct ElectionPriority {
   enum class Readiness : std::uint8_t {
     Ineligible,  ///< it cannot lead now
-    LastResort,  ///< it lags, or its box is stopping
+    LastResort,  ///< it lags, another voter has better workers, or its box is stopping
     Ready,       ///< it can lead at once
   };
 

@@ -33,12 +33,13 @@ struct CodeStatus {
   bool is_due = false;         ///< it sees a majority with its version, and waits to switch to it
   std::string failure{};  ///< why its code cannot start from the saved state, or with the routes
   bool is_held = false;   ///< its layout does not allow a switch to its version
+  WorkerState worker = WorkerState::Ready;
 
   static auto fields(auto& self) {
     return std::tie(self.version, self.hash, self.logged, self.needed, self.deferred, self.lineage,
                     self.is_durable, self.is_due, self.failure);
   }
-  static auto added(auto& self) { return std::tie(self.is_held); }
+  static auto added(auto& self) { return std::tie(self.is_held, self.worker); }
   bool operator==(const CodeStatus&) const = default;
 
   bool can_run(AgentVersion wanted) const { return version == wanted && failure.empty(); }

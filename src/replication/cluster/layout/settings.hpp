@@ -21,6 +21,7 @@
 #include "core/observe/agent_event.hpp"
 #include "ovid/agent/agent.hpp"
 #include "replication/cluster/layout/layout.hpp"
+#include "replication/cluster/layout/priority.hpp"
 #include "replication/cluster/layout/relay.hpp"
 
 namespace ovid::cluster {
@@ -126,6 +127,8 @@ struct Settings {
   bool notes_leaders = true;
   /// It gets the notes that have fields, which no effect can carry. If it is null, they lose them.
   AgentLog log_with_fields{};
+  /// It is called for keyed agents only. If it is null, their code needs no worker.
+  std::function<WorkerState(const std::string& agent, const std::string& type)> worker_state{};
 };
 
 /// The durable state of one shard of an agent, as Start::recovered presents it.

@@ -151,7 +151,6 @@ class Instance {
   /// See table::Keyed::is_waiting.
   bool is_waiting() const { return warm() && keyed_ && keyed_->is_waiting(); }
   bool awaits_round() const { return warm() && keyed_ && keyed_->awaits_round(); }
-  bool is_unavailable() const { return warm() && keyed_ && keyed_->is_unavailable(); }
   /// For this agent and later ones; see agent::SlotOwner.
   void set_served_slots(const SlotSet& slots);
   /// The table is borrowed until the next step has ended.

@@ -17,6 +17,8 @@ constexpr base::Duration kElectionTimeout = std::chrono::seconds(1);
 constexpr base::Duration kConnectTimeMax = std::chrono::seconds(2);
 /// How long a new group's voters may take to hear of a distant replica, and to report back.
 constexpr base::Duration kFirstReportDelayMax = std::chrono::milliseconds(500);
+/// The workers of boxes that start together are ready within this time of each other.
+constexpr base::Duration kWorkerStartSpread = std::chrono::seconds(2);
 constexpr int kBackoffDoublingsMax = 3;
 /// A replica that lags more would make an election slow.
 constexpr paxos::Slot kCandidateLagMax = 64;
@@ -27,7 +29,7 @@ Election::Action Election::review(ReplicaStatus& own, const Candidate& candidate
   const Survey seen = survey(own);
   update_status(own, seen, candidate);
   update_timers(own, seen);
-  failback_.review(own, candidate.lacks_worker);
+  failback_.review(own);
   const Action action = decide(own, seen, candidate);
   if (action == Action::Campaign) back_off();
   return action;
@@ -44,6 +46,7 @@ bool Election::awaits_successor(const ReplicaStatus& own) const {
 Election::Survey Election::survey(const ReplicaStatus& own) const {
   Survey seen{.stall = own.stall};
   std::size_t healthier = 0;
+  bool is_healthier_ready = false;
   for (const auto& [box, id] : own.voters) {
     const ReplicaStatus* peer = status_of(box_.up, box, group_);
     if (box == box_.self || !peer || peer->id != id) continue;
@@ -52,12 +55,19 @@ Election::Survey Election::survey(const ReplicaStatus& own) const {
     seen.stall = std::max(seen.stall, std::min(peer->stall, StallWatch::kReportedMax));
     seen.peer_follows |= peer->follows;
     seen.lags |= peer->applied > own.applied + kCandidateLagMax;
-    if (peer->is_ready() && box_.up.at(box).disk < box_.up.at(box_.self).disk) ++healthier;
+    if (!peer->is_eligible()) continue;
+    const WorkerState worker = peer->code.worker;
+    seen.has_worse_workers |= worker < own.code.worker;
+    if (is_leaving(box_.up, box)) continue;
+    seen.best_workers = std::min(seen.best_workers, worker);
+    if (box_.up.at(box).disk >= box_.up.at(box_.self).disk) continue;
+    is_healthier_ready |= peer->is_ready() && worker <= own.code.worker;
+    if (peer->is_ready() || worker != WorkerState::Ready) ++healthier;  // Voting needs no worker.
   }
   seen.sees_majority = 2 * (seen.peers.size() + 1) > own.voters.size();
   seen.sees_all = seen.peers.size() + 1 >= own.voters.size();
   // Unless the healthier voters are a majority, every commit needs a slow disk anyway.
-  seen.has_worse_disk = 2 * healthier > own.voters.size();
+  seen.has_worse_disk = is_healthier_ready && 2 * healthier > own.voters.size();
   return seen;
 }
 
@@ -82,6 +92,13 @@ bool Election::yields_to_better_disks(const ReplicaStatus& own, const Survey& se
   return seen.has_worse_disk && (!own.leads || box_.now() - kElectionTimeout > worse_disk_since_);
 }
 
+/// A worker that only restarts is no reason, because the call that has ended it would follow.
+bool Election::yields_to_better_workers(const ReplicaStatus& own, const Survey& seen) const {
+  return own.leads && own.code.worker > std::max(seen.best_workers, WorkerState::Restarting) &&
+         seen.best_workers == best_workers_ &&
+         box_.now() > best_workers_since_ + kWorkerStartSpread;
+}
+
 ElectionPriority Election::priority_of(const ReplicaStatus& own, const Survey& seen,
                                        const Candidate& candidate) const {
   using Readiness = ElectionPriority::Readiness;
@@ -89,13 +106,16 @@ ElectionPriority Election::priority_of(const ReplicaStatus& own, const Survey& s
   const bool awaits_sessions =
       candidate.stalled && box_.now() - StallWatch::kReportedMax < minority_since_;
   if (!candidate.fit || !own.votes(box_.self) || !(seen.sees_majority || awaits_sessions) ||
-      yields_to_better_disks(own, seen))
+      yields_to_better_disks(own, seen) || yields_to_better_workers(own, seen))
     return {Readiness::Ineligible};
   if (seen.lags || box_.stopping || box_.draining) return {Readiness::LastResort};
+  const GroupPlan& plan = box_.latest.groups.at(group_);
+  // The first leader of a new agent takes over from nobody, and all its workers start together.
+  const bool is_new_agent = own.applied <= paxos::kFirstSlot && !plan.slots.empty();
+  if (seen.has_worse_workers && !own.leads && !is_new_agent) return {Readiness::LastResort};
   // A box that keeps restarting would otherwise win every election and never serve a distant voter.
   if (!seen.sees_all && box_.now() < started_at_ + kConnectTimeMax) return {Readiness::Ready};
-  const std::vector<BoxNumber>& boxes = box_.latest.groups.at(group_).boxes;
-  const auto rank = boxes.end() - std::ranges::find(boxes, box_.self) +
+  const auto rank = plan.boxes.end() - std::ranges::find(plan.boxes, box_.self) +
                     (failback_.is_in_leader_zone(box_.self) ? kReplicasMax : 0);
   return {.readiness = Readiness::Ready,
           .campaigning = candidate.campaigning,
@@ -108,6 +128,8 @@ void Election::update_timers(const ReplicaStatus& own, const Survey& seen) {
   const base::Time now = box_.now();
   const bool has_new_ballot = std::exchange(ballot_, own.ballot) != own.ballot;
   worse_disk_since_ = seen.has_worse_disk ? std::min(worse_disk_since_, now) : base::kNever;
+  if (std::exchange(best_workers_, seen.best_workers) != seen.best_workers)
+    best_workers_since_ = now;
   minority_since_ = seen.sees_majority ? base::kNever : std::min(minority_since_, now);
   eligible_since_ = own.is_eligible() ? std::min(eligible_since_, now) : base::kNever;
   // A new leader may stall before it has reported that it leads.

@@ -25,10 +25,9 @@ class Election {
   struct Candidate {
     bool campaigning = false;  ///< or leading
     bool led_last = false;
-    bool warm = false;          ///< it can lead without restarting the agent
-    bool fit = true;            ///< it needs no snapshot, and its disk keeps up
-    bool stalled = false;       ///< it leads, and its own stall may have ended its sessions
-    bool lacks_worker = false;  ///< Its handler worker cannot start.
+    bool warm = false;     ///< it can lead without restarting the agent
+    bool fit = true;       ///< it needs no snapshot, and its disk keeps up
+    bool stalled = false;  ///< it leads, and its own stall may have ended its sessions
   };
 
   Election(Context& box, GroupId group) : box_(box), group_(group), started_at_(box.now()) {}
@@ -46,10 +45,12 @@ class Election {
     bool sees_all = false;
     bool staying_peer_leads = false;
     bool stopping_peer_leads = false;
-    bool peer_follows = false;    // so there is a leader, though perhaps out of reach
-    bool lags = false;            // far behind a peer
-    bool has_worse_disk = false;  // than a majority of the voters, which are ready to lead
-    base::Duration stall{};       // the longest that a voter reports
+    bool peer_follows = false;       // so there is a leader, though perhaps out of reach
+    bool lags = false;               // far behind a peer
+    bool has_worse_workers = false;  // than an eligible peer
+    bool has_worse_disk = false;     // than a majority of the voters, of which one is ready to lead
+    base::Duration stall{};          // the longest that a voter reports
+    WorkerState best_workers = WorkerState::Unavailable;  // of the eligible peers that stay
   };
   /// The owner of the highest ballot. While its box is down, no campaign starts before `until`.
   struct Awaited {
@@ -62,6 +63,7 @@ class Election {
 
   void update_status(ReplicaStatus& own, const Survey& seen, const Candidate& candidate) const;
   bool yields_to_better_disks(const ReplicaStatus& own, const Survey& seen) const;
+  bool yields_to_better_workers(const ReplicaStatus& own, const Survey& seen) const;
   ElectionPriority priority_of(const ReplicaStatus& own, const Survey& seen,
                                const Candidate& candidate) const;
   void update_timers(const ReplicaStatus& own, const Survey& seen);
@@ -81,6 +83,8 @@ class Election {
   base::Time backoff_until_{};                  // no campaign starts earlier
   int campaigns_ = 0;                           // since there was a leader; they double both waits
   base::Time minority_since_ = base::kNever;    // it has seen no majority
+  WorkerState best_workers_ = WorkerState::Unavailable;  // at the previous review
+  base::Time best_workers_since_{};
   Awaited awaited_;
   Failback failback_{box_, group_};
 };

@@ -20,9 +20,9 @@ constexpr base::Duration kStableTerm = std::chrono::minutes(10);
 
 }  // namespace
 
-void Failback::review(ReplicaStatus& own, bool lacks_worker) {
+void Failback::review(ReplicaStatus& own) {
   update_settling_times(own);
-  own.bid = lacks_worker ? std::nullopt : bid_of(own);
+  own.bid = bid_of(own);
   own.successor = choose_successor(own);
   base::check(own.leads ? !own.bid : !own.successor, "followers bid, and the leader chooses");
 }
@@ -60,6 +60,7 @@ std::optional<LeaderBid> Failback::bid_of(const ReplicaStatus& own) const {
   if (own.leads || !status || !status->leads || preference_of(box_.self) <= preference_of(leader))
     return std::nullopt;
   const bool is_fit = own.is_ready() && own.cause == Cause::None &&
+                      own.code.worker != WorkerState::Unavailable &&
                       box_.up.at(box_.self).disk <= box_.up.at(leader).disk;
   if (!is_fit || !leads_without_restart(own, *status)) return std::nullopt;
   LeaderBid bid{box_.clocks.replies_within(own.voters, kNearRoundTripMax)};

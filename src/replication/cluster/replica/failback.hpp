@@ -23,7 +23,7 @@ class Failback {
   Failback(Context& box, GroupId group) : box_(box), group_(group) {}
 
   /// Sets `bid` and `successor`. The priority must be up to date.
-  void review(ReplicaStatus& own, bool lacks_worker);
+  void review(ReplicaStatus& own);
   /// Returns whether this replica should depose the leader now.
   bool is_successor(const ReplicaStatus& own) const;
   bool is_in_leader_zone(BoxNumber box) const;

@@ -387,10 +387,9 @@ void Replica::run_election(Running& run) {
     const bool keeps_up = (is_campaigning || !has_backlog(run)) && !catch_up_.awaits_snapshot() &&
                           !store_.is_backlogged();
     const bool is_warm = run.applier.warm() || run.applier.machine().is_keyed();
-    action = election_.review(
-        reporter_.status(),
-        {is_campaigning, reporter_.last_leader() == box_.self, is_warm, may_lead && keeps_up,
-         stalls_.has_stalled(monotonic()), run.applier.executor().instance().is_unavailable()});
+    action = election_.review(reporter_.status(),
+                              {is_campaigning, reporter_.last_leader() == box_.self, is_warm,
+                               may_lead && keeps_up, stalls_.has_stalled(monotonic())});
     if (action == Election::Action::Campaign) log_.campaign();
     if (action == Election::Action::Resign) log_.resign();
   }
@@ -515,7 +514,9 @@ void Replica::check_invariants(const Running& run) const {
   base::check(at.next <= log_.learner().next(), "only decided slots are applied");
   base::check(at.next == run.tail.end(), "the log tail ends at the applied slot");
   base::check(log_.learner().first() <= at.next, "only applied slots are truncated");
+  log_.check_invariants();
   if (!run.term) return;
+  run.term->check_invariants();
   base::check(at.voters.contains(box_.self), "the leader is a voter");
   base::check(log_.is_current(at) && !has_backlog(run), "a leader has applied all that it knows");
   base::check(at.next >= log_.leader().recovered_end(), "a term begins after recovery");

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <variant>
 
+#include "core/base/check.hpp"
 #include "core/base/match.hpp"
 #include "replication/cluster/layout/codec.hpp"
 
@@ -38,6 +39,24 @@ ReplicatedLog::ReplicatedLog(Context& box, ReplicaStore& store,
                .pipeline_slots = box.latest.groups.at(group_).logging == Logging::Keyed
                                      ? kKeyedPipelineSlotsMax
                                      : paxos::Thresholds().pipeline_slots}) {}
+
+void ReplicatedLog::check_invariants() const {
+  const auto is_own = [this](const paxos::Ballot& ballot) {
+    return ballot.leader.value == box_.self && ballot <= acceptor().promised();
+  };
+  if (leader().phase() != paxos::Leader::Phase::Passive) {
+    base::check(is_own(leader().ballot()), "a candidate has promised its own ballot");
+    base::check(campaign_.first <= learner().next(), "phase 1 skips no undecided slot");
+  }
+  base::check(unproposed_.empty() || (leader().phase() == paxos::Leader::Phase::Active &&
+                                      leader().undecided_bytes() > 0),
+              "a command waits only for the decision of earlier ones");
+  for (const auto& [box, asked] : asked_)
+    base::check(is_own(asked.ballot) && epoch() <= asked.first && asked.first < asked.end,
+                "a decision refers only to this replica's requests in this epoch");
+  base::check(greeted_.empty() || greeted_.begin()->second <= epoch(),
+              "no voter is greeted for a later epoch");
+}
 
 bool ReplicatedLog::can_rotate(paxos::Slot first) const {
   const auto& decided = learner().decided();

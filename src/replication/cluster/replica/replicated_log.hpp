@@ -81,6 +81,8 @@ class ReplicatedLog final : private paxos::Outside {
   void tick(const LogPosition& at, bool leads);
   void fire_due_timers();
   base::Time next_timer() const { return alarms_.next(); }
+  /// Call it at the end of each turn, after propose().
+  void check_invariants() const;
 
  private:
   /// The latest run of consecutive slots that this replica has asked a voter to accept.

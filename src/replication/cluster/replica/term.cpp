@@ -62,6 +62,26 @@ Term::Term(Context& box, Applier& applier, const Confirm& identity, GroupMetrics
   review();
 }
 
+void Term::check_invariants() const {
+  const Tuning& tuning = box_.settings.tuning;
+  base::check((pending_.empty() && delayed_.empty()) == (pending_bytes_ == 0),
+              "pending bytes add up");
+  base::check(proposed_.size() <= std::max(tuning.pipeline_slots, kKeyedPipelineSlotsMax),
+              "the pipeline is bounded");
+  base::check(proposed_.empty() || proposed_.back().part == last_part_,
+              "the next batch follows the last proposed one");
+  base::check(unshared_bytes_ < tuning.chunk_bytes, "each chunk of batches shares its table");
+  base::check(!postponed_at_ || (ahead_ && (continues_timer_ || !pending_.empty())),
+              "a postponed step keeps its entry");
+  base::check(label_.level <= level_ && label_.configured <= configured_.version,
+              "a label names only what has been proposed");
+  base::check(!switch_ || proposed_.empty(), "a switch of the version is the first entry");
+  base::check(!closed_ || next_voters_, "only a change of voters closes a term");
+  base::check(!recent_.empty() && recent_.size() <= kCaughtUpTicks &&
+                  recent_.back() <= applier_.position().next,
+              "newcomers are compared with a recently applied slot");
+}
+
 void Term::propose(std::string entry) {
   timekeeper_.expect_step();
   if (burst_.is_under_way(latest().state())) timekeeper_.expect_timer();
@@ -314,6 +334,7 @@ std::optional<Voters> Term::voters_for(const std::vector<BoxNumber>& boxes) cons
     ready += is_ready ? 1 : 0;
   }
   if (!can_any_lead(box_.up, group_, boxes, applier_.code().version)) return std::nullopt;
+  if (await_workers(box_.up, group_, boxes, applier_.code().version)) return std::nullopt;
   return 2 * ready > boxes.size() ? std::optional(voters) : std::nullopt;
 }
 
@@ -417,7 +438,8 @@ Term::Batch Term::next_batch(const Timekeeper::Admission& admitted) {
       break;
     } else if (entry.starts_with(Requests::kName) && label_.configured != configured) {
       break;  // so that damage to a layout, which boxes store too, costs no call
-    } else if (entry.starts_with(Requests::kName) && (is_connecting() || !delayed_.empty())) {
+    } else if (entry.starts_with(Requests::kName) && !postponed_at_ &&
+               (is_connecting() || !delayed_.empty())) {
       delayed_.push_back(std::move(entry));
       continue;
     } else if ((!entry.starts_with(Import::kName) || importer_.confirm_entry()) &&
@@ -426,8 +448,6 @@ Term::Batch Term::next_batch(const Timekeeper::Admission& admitted) {
     }
     pending_bytes_ -= entry.size();
   }
-  base::check(!pending_.empty() || !delayed_.empty() || pending_bytes_ == 0,
-              "pending bytes add up");
   if (next_voters_) add(batch, tagged(ChangeVoters{*next_voters_}));
   closed_ = next_voters_.has_value();
   return batch;

@@ -70,6 +70,8 @@ class Term {
            !timekeeper_.lacks_anchors();
   }
   base::Time next_timer() const;
+  /// Call it at the end of each turn.
+  void check_invariants() const;
 
  private:
   struct Proposed {

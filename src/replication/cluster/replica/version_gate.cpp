@@ -105,6 +105,13 @@ bool VersionGate::is_due(const Applier& applier) const {
   return 2 * (others + 1) > voters.size();
 }
 
+WorkerState VersionGate::worker_state(const Applier& applier) const {
+  if (!box_.settings.worker_state || !applier.machine().is_keyed()) return WorkerState::Ready;
+  const auto agent = box_.latest.spec.agents.find(applier.plan().agent);
+  if (agent == box_.latest.spec.agents.end()) return WorkerState::Ready;
+  return box_.settings.worker_state(agent->first, agent->second.type);
+}
+
 CodeStatus VersionGate::status(const Applier& applier) const {
   return {.version = applier.code().version,
           .hash = applier.code().hash,
@@ -114,7 +121,8 @@ CodeStatus VersionGate::status(const Applier& applier) const {
           .lineage = applier.lineage(),
           .is_due = is_due(applier),
           .failure = failure_.text,
-          .is_held = is_switch_held(applier)};
+          .is_held = is_switch_held(applier),
+          .worker = worker_state(applier)};
 }
 
 bool VersionGate::may_lead(const Applier& applier) const {
@@ -133,7 +141,8 @@ bool VersionGate::may_lead(const Applier& applier) const {
 
 bool VersionGate::has_successor(const Applier& applier) const {
   return count_peers(applier, [&](const ReplicaStatus& peer) {
-           return peer.code.is_due && peer.code.version > applier.code().version;
+           return peer.code.is_due && peer.code.version > applier.code().version &&
+                  peer.code.worker <= worker_state(applier);
          }) > 0;
 }
 
@@ -145,12 +154,7 @@ bool VersionGate::yields_to_other_code(const Applier& applier, bool leads) {
       applier.machine().state().cause == Cause::CannotStart &&
       count_peers(applier, has_other_code) > 0)
     yields_until_ = box_.now() + kYieldFor;
-  if (leads && applier.executor().instance().is_unavailable())
-    unavailable_until_ = box_.now() + kYieldFor;
-  if (box_.now() < unavailable_until_ &&
-      count_peers(applier, [](const ReplicaStatus& peer) { return peer.is_ready(); }) == 0)
-    unavailable_until_ = {};
-  return box_.now() < std::max(yields_until_, unavailable_until_);
+  return box_.now() < yields_until_;
 }
 
 /// A voter cannot lead while it loads a snapshot, so all others must be up and fit to do so.

@@ -27,10 +27,10 @@ class VersionGate {
 
   /// Whether a term may begin. Unless the log is at this version, the term first switches to it.
   bool may_lead(const Applier& applier) const;
-  /// Whether a voter waits to switch the group to a later version than this replica has.
+  /// Whether a voter waits to switch the group to a later version than this replica has, and its
+  /// workers are no worse.
   bool has_successor(const Applier& applier) const;
   /// For a while after this code has failed to start as the leader, if a voter has other code.
-  /// Likewise after the leader's code has become unavailable, while another voter is ready.
   bool yields_to_other_code(const Applier& applier, bool leads);
   /// The peer whose snapshot should replace this replica's state, although that does not lag.
   std::optional<BoxNumber> donor(const Applier& applier, const LogTail& tail);
@@ -48,6 +48,7 @@ class VersionGate {
   std::string awaited_route(const Applier& applier) const;
   bool is_switch_held(const Applier& applier) const;
   bool is_due(const Applier& applier) const;
+  WorkerState worker_state(const Applier& applier) const;
 
   Context& box_;
   const GroupId group_;
@@ -56,7 +57,6 @@ class VersionGate {
   Problem failure_;                     // of the last trial
   base::Time adopt_at_ = base::kNever;  // the leader's snapshot
   base::Time yields_until_{};
-  base::Time unavailable_until_{};
   bool has_installed_ = false;
 };
 

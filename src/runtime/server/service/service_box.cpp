@@ -108,7 +108,8 @@ cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const Nod
        .release = ovid_version(),
        .make_relay = std::bind_front(&workers::BoxWorkers::make_relay, &workers),
        .notes_leaders = options.log.severity <= base::Severity::Info,
-       .log_with_fields = log},
+       .log_with_fields = log,
+       .worker_state = std::bind_front(&workers::BoxWorkers::state_of, &workers)},
       [&options] { return free_space_of_box(options); });
   cluster::Supervisor& supervisor = *owned;
   agents.push_back({kSupervisorName, std::move(owned), nullptr,
@@ -240,7 +241,7 @@ void ServiceBox::flush(base::Time now) {
   next_tick_ = now + (parts_.known.joined ? kServiceTick : kJoiningTick);
   if (std::getenv("WATCHDOG_USEC")) notify_systemd("WATCHDOG=1");
   publish_group_figures(parts_.supervisor, parts_.options.mesh.self.value, parts_.stream);
-  parts_.workers.follow(parts_.supervisor.layout().spec, name_);
+  parts_.workers.follow(parts_.supervisor.layout(), name_);
   code_.follow(parts_.supervisor.layout().spec, name_);
   discovery_.tick();
   if (!discovery_.is_asking()) inquiries_.reset();
@@ -268,7 +269,7 @@ void ServiceBox::release_memory(base::Time now) {
 
 void ServiceBox::follow_layout() {
   const cluster::Layout& layout = parts_.supervisor.layout();
-  parts_.workers.follow(layout.spec, name_);
+  parts_.workers.follow(layout, name_);
   code_.follow(layout.spec, name_);
   if (!layout.change) trim_due_ = net::now() + kServiceTick;
   const std::set<std::string> before = std::exchange(agents_, {});

@@ -225,6 +225,12 @@ bool HandlerWorker::is_running(RunId id) const {
   return found != runs_.end() && std::holds_alternative<Pending>(found->second.progress);
 }
 
+cluster::WorkerState HandlerWorker::state() const {
+  if (is_ready()) return cluster::WorkerState::Ready;
+  return restarts().can_start() ? cluster::WorkerState::Restarting
+                                : cluster::WorkerState::Unavailable;
+}
+
 bool HandlerWorker::is_late() const {
   return !queue_.empty() && (queue_.busy_since() == base::kNever ||
                              parts_.now() >= queue_.busy_since() + kHandlerWaitMax);

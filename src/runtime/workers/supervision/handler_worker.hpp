@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "agents/entities/handler_runner.hpp"
+#include "replication/cluster/layout/priority.hpp"
 #include "runtime/workers/supervision/request_queue.hpp"
 
 namespace ovid::workers {
@@ -43,7 +44,6 @@ class HandlerWorker : public entities::HandlerRunner {
   void abandon(RunId id) override;
   bool is_running(RunId id) const override;
   bool is_late() const override;
-  bool is_unavailable() const override { return !restarts().obstacle().empty(); }
   std::size_t runs_ahead_max() const override;
   std::optional<base::Duration> suspension_of(const entities::Event& event,
                                               base::Duration deadline) const override;
@@ -51,6 +51,9 @@ class HandlerWorker : public entities::HandlerRunner {
   void report(const entities::FailureReport& failure) override;
 
   bool is_ready() const { return queue_.is_ready(); }
+  bool is_unavailable() const { return !restarts().obstacle().empty(); }
+  /// Returns the state of a box whose task worker is ready.
+  cluster::WorkerState state() const;
   /// Call it when the process has sent or printed something, and at the deadline.
   void work(base::Time now);
   base::Time deadline() const { return queue_.deadline(); }

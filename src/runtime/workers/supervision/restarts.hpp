@@ -37,6 +37,8 @@ class Restarts {
   bool has_started() const { return has_started_; }
   /// Returns why the latest process could not start, as the rest of a sentence; or nothing.
   const std::string& obstacle() const { return obstacle_.why; }
+  /// Returns whether the worker has run, and no start has failed since.
+  bool can_start() const { return has_started_ && obstacle().empty(); }
   /// Returns the time for the next start in a serving box. It doubles with each start that fails,
   /// because requests no longer wait once there is an obstacle.
   base::Duration start_timeout(base::Duration first) const;

@@ -44,7 +44,6 @@ class ScriptedRunner final : public HandlerRunner {
       if (run.is_running) return true;
     return false;
   }
-  bool is_unavailable() const override { return is_down; }
   std::size_t runs_ahead_max() const override { return ahead_max; }
   std::optional<base::Duration> suspension_of(const Event&, base::Duration) const override {
     return suspension ? std::optional(suspension()) : std::nullopt;

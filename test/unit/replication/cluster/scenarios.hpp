@@ -14,3 +14,4 @@
 #include "task_scenarios.hpp"
 #include "time_scenarios.hpp"
 #include "version_scenarios.hpp"
+#include "worker_scenarios.hpp"

@@ -124,6 +124,7 @@ class TestGrid {
   std::set<std::pair<char, char>> apart;  // boxes that do not connect when one of them starts
   std::map<char, std::shared_ptr<cluster::DeathRecord>> deaths;
   std::map<char, cluster::ClockValues> clock_errors;
+  std::map<char, cluster::WorkerState> workers;
   std::map<char, cluster::Levels> levels;  // of the boxes that pretend to be another release
   std::function<void(char to, std::string& message)> edit;  // before it is under way
   static constexpr std::chrono::seconds kEpoch{1'700'000'000};
@@ -144,7 +145,8 @@ class TestGrid {
            .open_death_record = [this, name] { return deaths[name]; },
            .read_clocks = [this, name] { return read_clocks(name); },
            .levels = levels.contains(name) ? levels.at(name) : cluster::kLevels,
-           .make_relay = make_relay},
+           .make_relay = make_relay,
+           .worker_state = [this, name](const auto&...) { return workers[name]; }},
           [&box] { return box.free_bytes; });
       box.supervisor->attach(box);
       box.step(agent::Start{id(name), 9, {}, {++starts_ << 32}});

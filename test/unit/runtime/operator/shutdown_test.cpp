@@ -107,8 +107,8 @@ TEST_F(BoxShutdown, ALongDrainIsLoggedOnce) {
   shutdown_.signal(at(100));
   EXPECT_EQ(turn(1100), "begin_drain drain");
   EXPECT_EQ(turn(1101),
-            "drain 'waiting for running tasks before the box stops; another signal stops it at "
-            "once'");
+            "drain 'waiting for running tasks or for the workers of a successor before the box "
+            "stops; another signal stops it at once'");
   EXPECT_EQ(turn(60'000), "drain");
 }
 

@@ -327,6 +327,13 @@ class LateHandlers final : public Plugin {
           worker->work(faults_.now());  // A real worker has been running since its box started.
           return worker;
         });
+    // The host of a shard creates its worker, and a follower has no host.
+    settings.worker_state = [this, box](const std::string& agent, const std::string& type) {
+      const auto worker = box->workers.find({agent, type});
+      if (worker != box->workers.end()) return worker->second->state();
+      return faults_.now() < box->first_greeting ? cluster::WorkerState::Unavailable
+                                                 : cluster::WorkerState::Ready;
+    };
   }
 
   void started(SimulatedBox& box) override {
