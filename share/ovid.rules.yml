@@ -193,23 +193,6 @@ groups:
             Find them with `ovid entities FILE AGENT sends` or `tasks`. Repair what they wait for,
             or drop them. See docs/operating/stuck-work.md.
 
-      - alert: CapacityNearlyReached
-        expr: >-
-          max without (node) (
-            ovid_used_bytes / ovid_capacity_bytes >= 0.8
-            or ovid_backlog_bytes / ovid_backlog_capacity_bytes >= 0.8
-            or ovid_parked_bytes / ovid_parked_capacity_bytes >= 0.8
-            or ovid_idempotency_bytes / ovid_idempotency_capacity_bytes >= 0.8)
-        for: 1m
-        labels:
-          severity: warning
-        annotations:
-          summary: >-
-            Group {{ $labels.group }} uses {{ $value | humanizePercentage }} of a capacity; see
-            `ovid status`
-          description: A shard of an application or a store uses 80 % of a capacity.
-          remedy: Raise the attribute with `ovid apply`, add shards, or remove data.
-
       # This series does not depend on which replica leads, or on one that is catching up.
       - record: group:ovid_capacity_use:ratio
         expr: >-
@@ -222,12 +205,47 @@ groups:
             or label_replace(ovid_idempotency_bytes / ovid_idempotency_capacity_bytes,
                              "attribute", "idempotency_capacity", "", ""))
 
+      # Idempotency keys expire in generations, each of which is a seventeenth of their peak size.
+      # The alert ends at a lower level than it begins, so that an expiry does not end it.
+      - alert: CapacityNearlyReached
+        expr: >-
+          max without (attribute) (
+            group:ovid_capacity_use:ratio >= 0.8
+            or group:ovid_capacity_use:ratio >= 0.75 and on (job, instance, group)
+              ALERTS{alertname="CapacityNearlyReached", alertstate="firing"})
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: >-
+            Group {{ $labels.group }} uses {{ $value | humanizePercentage }} of a capacity; see
+            `ovid status`
+          description: >-
+            A shard of an application or a store has used 80 % of a capacity, and still uses 75 %.
+          remedy: Raise the attribute with `ovid apply`, add shards, or remove data.
+
+      # The growth per second. At a steady load, idempotency keys grow by a sixteenth between two
+      # expiries, whatever their lifetime. So their rate is the greater of two that disregard such
+      # growth: the last minute's beyond a sixteenth, and the trend if they vary by over a tenth.
+      - record: group:ovid_capacity_use:growth
+        expr: >-
+          (group:ovid_capacity_use:ratio{attribute!="idempotency_capacity"}
+            - group:ovid_capacity_use:ratio offset 1m) / 60
+          or (group:ovid_capacity_use:ratio - 17 / 16 * group:ovid_capacity_use:ratio offset 1m)
+            / 60 > clamp_min(deriv(group:ovid_capacity_use:ratio[15m]), 0)
+          or deriv(group:ovid_capacity_use:ratio{attribute="idempotency_capacity"}[15m])
+            and max_over_time(group:ovid_capacity_use:ratio[15m])
+              > 1.1 * min_over_time(group:ovid_capacity_use:ratio[15m])
+
       # The value is in seconds. The delay exceeds the minute, so a single jump does not count.
-      # With growth that takes over five hours, CapacityNearlyReached comes first.
+      # With growth that takes over five hours, CapacityNearlyReached comes first. Data that comes
+      # and goes in cycles is not projected until it exceeds its last peak, if that was harmless.
       - alert: CapacityFillingUp
         expr: >-
-          60 * clamp_min(1 - group:ovid_capacity_use:ratio, 0)
-          / (group:ovid_capacity_use:ratio - group:ovid_capacity_use:ratio offset 1m > 0) < 3600
+          clamp_min(1 - group:ovid_capacity_use:ratio, 0) / (group:ovid_capacity_use:growth > 0)
+            < 3600
+          unless group:ovid_capacity_use:ratio{attribute!="idempotency_capacity"}
+            <= (max_over_time(group:ovid_capacity_use:ratio[1h] offset 1m) < 0.8)
         for: 90s
         labels:
           severity: warning
@@ -235,7 +253,7 @@ groups:
           summary: >-
             Group {{ $labels.group }} will reach its {{ $labels.attribute }} in
             {{ $value | humanizeDuration }}; see `ovid status`
-          description: At the last minute's rate, a shard will reach a capacity within an hour.
+          description: At its recent rate of growth, a shard will reach a capacity within an hour.
           remedy: >-
             Find what grows with `ovid status`. Stop it, raise the attribute with `ovid apply`, or
             add shards. See docs/operating/stuck-work.md#full-shards.

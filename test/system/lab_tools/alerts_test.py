@@ -1,6 +1,7 @@
-"""share/ovid.rules.yml, evaluated by `promtool test rules` on one sample per minute."""
+"""share/ovid.rules.yml, evaluated by `promtool test rules`."""
 import json
 import pathlib
+import re
 import shutil
 import subprocess
 import tempfile
@@ -30,7 +31,141 @@ def grid(uptime="0+60x10", ended="0x10", outage="0x10", instance="a", large=Fals
     return found
 
 
-class AlertsTest(unittest.TestCase):
+def keys(lifetime, peak, factor=1):
+    """The use of idempotency_capacity by the second. A generation expires a lifetime after its end.
+    After half an hour, the load changes by the factor."""
+    generation = max(lifetime / 16, 1)
+
+    def written(second):
+        return peak / (lifetime + generation) * (second + (factor - 1) * max(second - 1800, 0))
+
+    return lambda second: written(second) - written((second - lifetime) // generation * generation)
+
+
+def sawtooth(period, low, high):
+    return lambda second: low + (high - low) * (second % period) / period
+
+
+def sampled(name, value, times, **labels):
+    return series(name, " ".join(f"{value(second):f}" for second in times), **labels)
+
+
+def capacity(use, ratio, times, group):
+    limit = "capacity" if use == "used" else f"{use}_capacity"
+    return [sampled(f"ovid_{use}_bytes", lambda at: ratio(at) * 2**24, times, node=0, group=group),
+            sampled(f"ovid_{limit}_bytes", lambda _: 2**24, times, node=0, group=group)]
+
+
+class RulesTest(unittest.TestCase):
+    def evaluate(self, samples, checks, interval=60):
+        with tempfile.TemporaryDirectory() as directory:
+            shutil.copy(RULES, directory)
+            pathlib.Path(directory, "test.yml").write_text(json.dumps({
+                "rule_files": [RULES.name], "evaluation_interval": f"{interval}s",
+                "tests": [{"interval": f"{interval}s", "input_series": samples,
+                           "promql_expr_test": checks}]}))
+            done = subprocess.run(["promtool", "test", "rules", "test.yml"], cwd=directory,
+                                  capture_output=True, text=True)
+        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
+
+class CyclesTest(RulesTest):
+    """Hours of series that rise and fall."""
+
+    def assert_quiet(self, samples, times, since=0):
+        alerts = 'ALERTS{alertstate="firing",alertname!="ExporterDown"}'
+        self.evaluate(samples, [{"expr": f"count_over_time({alerts}[{times[-1] - since}s])",
+                                 "eval_time": f"{times[-1]}s", "exp_samples": []}], times.step)
+
+    def assert_fires_throughout(self, alert, use, ratio, since, until):
+        for step in 15, 60:
+            self.evaluate(capacity(use, ratio, range(0, until + 1, step), "shop"), [
+                {"expr": f'count(ALERTS{{alertstate="firing",alertname="{alert}"}})',
+                 "eval_time": f"{second}s", "exp_samples": [{"labels": "{}", "value": 1}]}
+                for second in range(since, until + 1, step)], step)
+
+    def test_the_expiry_of_keys_is_quiet_for_any_lifetime(self):
+        lifetimes = 1, 7, 60, 300, 900, 1000, 1800, 2500, 3600, 7200, 13000, 86400, 365 * 86400
+        for times in range(0, 3600, 15), range(0, 7200, 60):
+            self.assert_quiet([
+                each for peak in (0.3, 0.6, 0.79) for life in lifetimes
+                for each in capacity("idempotency", keys(life, peak), times, f"{life}/{peak}")
+            ], times)
+
+    def test_a_rise_of_the_load_that_the_keys_have_room_for_is_quiet(self):
+        times = range(0, 7200, 15)
+        self.assert_quiet(capacity("idempotency", keys(3600, 0.6, 1.2), times, "shop"), times)
+
+    def test_data_that_comes_and_goes_is_quiet_after_its_first_cycle(self):
+        times = range(0, 3 * 3600, 30)
+        self.assert_quiet([
+            each for use in ("used", "backlog", "parked") for period in (70, 225, 600, 1000, 3600)
+            for low in (0, 0.7)
+            for each in capacity(use, sawtooth(period, low, 0.78), times, f"{use}/{period}/{low}")
+        ], times, since=3700)
+
+    def test_every_metric_that_a_rule_reads_may_follow_a_healthy_cycle(self):
+        times = range(0, 3600, 15)
+        samples = [sampled("up", lambda _: 1, times)]
+        for period in 40, 225, 900:
+            def pulse(second, period=period):
+                return int(second % period < 15)
+
+            def batches(second, period=period):
+                return second // period
+
+            own = {"node": period, "group": period}
+            samples += [sampled(f"ovid_{name}", value, times, **own) for name, value in {
+                "uptime_seconds": lambda at: at, "outage_seconds": lambda at: 5 * pulse(at),
+                "ended_sessions_total": lambda at: at // 900,
+                "has_leader": lambda at: 1 - pulse(at), "agent_failing": pulse,
+                "method_failing": pulse, "disk_state": lambda at: pulse(at) * (1 + at % 2),
+                "time_ahead_seconds": pulse, "parked_events": pulse, "limits_reached": pulse,
+                "is_paused": pulse, "oldest_task_seconds": sawtooth(period, 0, 290),
+                "timer_lag_seconds": sawtooth(period, 0, 25),
+                "certificate_expiry_timestamp_seconds": lambda at: at - at % 600 + 900,
+                "certificate_warning_timestamp_seconds": lambda at: at - at % 600 + 675}.items()]
+            for name, good, bad in (("calls", "ok", "not_executed"),
+                                    ("ended_workflows", "completed", "refused")):
+                samples += [sampled(f"ovid_{name}_total", value, times, agent=period, outcome=each)
+                            for each, value in ((good, lambda at: at), (bad, batches))]
+            for use in "used", "backlog", "parked", "idempotency":
+                samples += capacity(use, sawtooth(period, 0.64, 0.68), times, period)
+        self.assertEqual({each["series"].partition("{")[0] for each in samples},
+                         {"up", *re.findall(r"(?<!:)\bovid_\w+", RULES.read_text())})
+        self.assert_quiet(samples, times, since=900)
+
+    def test_keys_that_outgrow_their_capacity_are_reported_early_and_without_a_break(self):
+        for lifetime, factor, minutes in ((600, 2, 5), (1800, 2, 8), (3600, 2, 11), (3600, 10, 3),
+                                          (7200, 3, 11), (14400, 5, 12), (86400, 30, 11)):
+            ratio = keys(lifetime, 0.6, factor)
+            full = next(second for second in range(0, 86400, 60) if ratio(second) >= 1)
+            with self.subTest(lifetime=lifetime, factor=factor):
+                self.assertLess(1800 + 60 * minutes, full)
+                self.assert_fires_throughout("CapacityFillingUp", "idempotency", ratio,
+                                             1800 + 60 * minutes, full)
+
+    def test_a_cycle_whose_data_stays_is_reported(self):
+        self.assert_fires_throughout(
+            "CapacityFillingUp", "used", lambda at: (at % 600 if at < 1800 else at - 1800) / 2000,
+            2580, 3780)
+
+    def test_a_shard_that_fills_again_after_it_was_nearly_full_is_reported(self):
+        self.assert_fires_throughout("CapacityFillingUp", "used",
+                                     lambda at: 0.9 if at < 600 else (at - 600) / 600, 780, 1200)
+
+    def test_an_expiry_does_not_end_the_alert_of_a_nearly_full_shard_but_more_room_does(self):
+        for lifetime in 3600, 28800:
+            self.assert_fires_throughout("CapacityNearlyReached", "idempotency",
+                                         keys(lifetime, 0.83), 1800, 5400)
+        times = range(0, 1200, 60)
+        self.assert_quiet(capacity("used", lambda at: 0.9 if at < 600 else 0.74, times, "shop"),
+                          times, since=600)
+
+
+class AlertsTest(RulesTest):
+    """Ten minutes of one sample per minute."""
+
     def assert_firing(self, samples, *alerts, peer=None):
         """Exactly these alerts fire after ten minutes, once each."""
         label = "" if peer is None else f',peer="{peer}"'
@@ -38,15 +173,7 @@ class AlertsTest(unittest.TestCase):
                  "eval_time": "10m",
                  "exp_samples": [{"labels": f'{{alertname="{name}"{label}}}', "value": 1}
                                  for name in alerts]}
-        with tempfile.TemporaryDirectory() as directory:
-            shutil.copy(RULES, directory)
-            pathlib.Path(directory, "test.yml").write_text(json.dumps({
-                "rule_files": [RULES.name],
-                "tests": [{"interval": "1m", "input_series": samples,
-                           "promql_expr_test": [check]}]}))
-            done = subprocess.run(["promtool", "test", "rules", "test.yml"], cwd=directory,
-                                  capture_output=True, text=True)
-        self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+        self.evaluate(samples, [check])
 
     def test_a_healthy_grid_and_a_single_restart_are_quiet(self):
         self.assert_firing(grid())
