@@ -3,7 +3,6 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <set>
 #include <sstream>
 #include <string_view>
@@ -11,27 +10,17 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <nlohmann/json.hpp>
 #include <toml++/toml.h>
 
-#include "core/base/base64.hpp"
+#include "app/commands/deploy/kubernetes_code.hpp"
+#include "app/commands/deploy/kubernetes_yaml.hpp"
 #include "core/base/cannot_start.hpp"
-#include "core/base/text_hash.hpp"
 #include "ovid/agent/state.hpp"
-#include "platform/os/releases.hpp"
 #include "platform/zeromq/resolver.hpp"
 #include "runtime/server/security/password_file.hpp"
 
 namespace ovid::app {
 namespace {
-
-constexpr const char* kObjectHeader = R"(---
-apiVersion: {}
-kind: {}
-metadata:
-  name: "{}"
-  labels: {{{}}}
-)";
 
 constexpr const char* kHeadlessService = R"(spec:
   clusterIP: None
@@ -144,58 +133,11 @@ constexpr const char* kStatefulSet = R"(spec:
           requests: {{storage: {volume}Gi}}
 )";
 
-// The code also stays in /etc/ovid, because programs may name its files by absolute paths.
-// The arguments may be stale, since a client-side apply after a server-side one removes no field.
-constexpr const char* kCodeContainer = R"(
-      # Whenever a Secret or the service file changes, the kubelet moves all files of /etc/ovid to
-      # another directory. So the box runs a copy of the code, with links to the other files.
-      initContainers:
-        - name: code
-          image: {image}
-          imagePullPolicy: IfNotPresent
-          workingDir: /etc/ovid
-          command:
-            - sh
-            - -ec
-            - |
-              for each; do [ ! -e "$each" ] || cp -RLf -- "$each" {release}; done
-              for each in * .[!.]*; do
-                [ ! -e "$each" ] || [ "$each" = {releases} ] || [ -e "{release}/$each" ] ||
-                  ln -s "../../$each" {release}
-              done
-            - sh
-          args: [{names}]
-          resources:
-            requests: {{cpu: 50m, memory: 64Mi}}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {{drop: [ALL]}}
-          volumeMounts:
-            - {{name: config, mountPath: /etc/ovid, readOnly: true}}
-            - {{name: code, mountPath: /etc/ovid/{release}}})";
-
-constexpr const char* kCodeMount = R"(
-            - {{name: code, mountPath: /etc/ovid/{}, readOnly: true}})";
-
-constexpr const char* kCodeVolume = R"(
-        - {name: code, emptyDir: {}})";
-
 constexpr const char* kZoneSelector = R"(
       nodeSelector: {{topology.kubernetes.io/zone: "{}"}})";
 
-constexpr const char* kCodeSource = R"(
-              - configMap:
-                  name: "{}-{}"
-                  items:)";
-
 constexpr std::chrono::seconds kKubernetesGraceDefault{30};
-constexpr std::size_t kEntryNameBytesMax = 253;
 constexpr std::size_t kSecretBytesMax = std::size_t{1} << 20;
-/// A client-side `kubectl apply` repeats each object in an annotation. The annotations of an object
-/// hold 256 KiB, of which this leaves some to other tools.
-constexpr std::size_t kAnnotationBytesMax = std::size_t{248} << 10;
-constexpr std::size_t kAnnotatedEntriesBytesMax = kAnnotationBytesMax - 1024;
 constexpr const char* kProbeSocket = "/var/lib/ovid/probe.socket";
 
 // Its labels differ from those of the boxes, so that none of their selectors matches it.
@@ -249,25 +191,6 @@ constexpr const char* kExporterService = R"(spec:
     - {{name: metrics, port: {}, targetPort: metrics}}
 )";
 
-/// In printable ASCII, because YAML parsers fold or reject some other characters. Nullopt if the
-/// text is not UTF-8.
-std::optional<std::string> yaml_string(const std::string& text) try {
-  // The escapes of JSON are also those of YAML, except that YAML has no surrogate pairs.
-  const std::string json = nlohmann::json(text).dump(-1, ' ', true);
-  const auto unit = [&json](std::size_t at) { return std::stoul(json.substr(at + 2, 4), {}, 16); };
-  std::string yaml;
-  for (std::size_t at = 0, size = 0; at < json.size(); at += size) {
-    const bool is_pair = json.compare(at, 2, "\\u") == 0 && unit(at) >> 10 == 0x36;
-    size = is_pair ? 12 : json[at] == '\\' ? 2 : 1;
-    yaml += is_pair ? fmt::format("\\U{:08x}",
-                                  0x10000 + ((unit(at) & 0x3ff) << 10 | (unit(at + 6) & 0x3ff)))
-                    : json.substr(at, size);
-  }
-  return yaml;
-} catch (const nlohmann::json::type_error&) {
-  return std::nullopt;
-}
-
 std::string yaml_block(const std::string& text) {
   std::string block = "|\n";
   std::istringstream lines(text);
@@ -291,17 +214,6 @@ void require_object_name(const std::string& name) {
         "{} is not a valid name in Kubernetes; expected at most {} lowercase letters, digits and "
         "inner hyphens, starting with a letter",
         name, kLengthMax));
-}
-
-std::string labels_of(const config::Configuration& service, const char* application = "ovid") {
-  return fmt::format(R"(app.kubernetes.io/name: {}, app.kubernetes.io/instance: "{}")", application,
-                     service.name);
-}
-
-std::string object_header(const config::Configuration& service, const char* version,
-                          const char* kind, const std::string& part = "") {
-  return fmt::format(kObjectHeader, version, kind,
-                     part.empty() ? service.name : service.name + "-" + part, labels_of(service));
 }
 
 /// Null unless other pods can reach the gateway at this box.
@@ -361,124 +273,6 @@ std::string gateway_ports(const config::Configuration& service, const std::strin
   return ports;
 }
 
-/// Returns the size of this YAML in kubectl's annotation, erring on the high side. That is JSON, in
-/// which Go escapes the special characters of HTML.
-std::size_t annotation_bytes(std::string_view yaml) {
-  std::size_t size = 0;
-  char previous = 0;
-  for (const char c : yaml) {
-    // Before Go 1.22, \b and \f took six bytes too.
-    const bool is_long =
-        c == '<' || c == '>' || c == '&' || (previous == '\\' && (c == 'b' || c == 'f'));
-    size += is_long ? 6 : c == '"' || c == '\\' ? 2 : 1;
-    previous = c;
-  }
-  return size;
-}
-
-struct DataEntry {
-  std::string line;
-  bool is_text = false;
-};
-
-/// Text stays readable, unless its escapes would overflow the annotation.
-DataEntry data_entry(const std::string& name, const std::string& contents) {
-  if (const auto text = yaml_string(contents)) {
-    DataEntry entry{fmt::format("  \"{}\": {}\n", name, *text), true};
-    if (annotation_bytes(entry.line) <= kAnnotatedEntriesBytesMax) return entry;
-  }
-  return {fmt::format("  \"{}\": \"{}\"\n", name, base::in_base64(contents))};
-}
-
-/// The contents of a Secret or a ConfigMap, which have separate fields for text and for base64.
-std::string data_fields(const DeployedFiles& entries, const std::string& text_field,
-                        const std::string& binary_field) {
-  std::string texts;
-  std::string binaries;
-  for (const auto& [name, contents] : entries) {
-    const DataEntry entry = data_entry(name, contents);
-    (entry.is_text ? texts : binaries) += entry.line;
-  }
-  return (texts.empty() ? "" : text_field + ":\n" + texts) +
-         (binaries.empty() ? "" : binary_field + ":\n" + binaries);
-}
-
-struct CodeMap {
-  std::string object;
-  std::string volume_source;
-};
-
-/// The name of the ConfigMap depends on its contents, so a pod keeps its code until it is deleted.
-/// That includes their encoding, which cannot change in an immutable object.
-CodeMap code_map(const Deployment& deployment, const DeployedFiles& code) {
-  const config::Configuration& service = deployment.service;
-  DeployedFiles entries;
-  std::string items;
-  for (const auto& [path, contents] : code) {
-    const std::string key = flat_file_name(path);
-    const auto quoted = yaml_string(path);
-    if (!quoted || key.size() > kEntryNameBytesMax || key.starts_with(".."))
-      throw base::CannotStart(
-          fmt::format("a ConfigMap cannot hold a file with the path {}; rename it", path));
-    entries[key] = contents;
-    items += fmt::format("\n                    - {{key: \"{}\", path: {}{}}}", key, *quoted,
-                         deployment.executables.contains(path) ? ", mode: 0550" : "");
-  }
-  const std::string fields = data_fields(entries, "data", "binaryData");
-  const std::string part = fmt::format("code-{:016x}", base::text_hash(fields));
-  return {object_header(service, "v1", "ConfigMap", part) + "immutable: true\n" + fields,
-          fmt::format(kCodeSource, service.name, part) + items};
-}
-
-std::size_t entry_bytes(const DeployedFiles::value_type& file) {
-  return 2 * file.first.size() + file.second.size();
-}
-
-CodeMap code_maps(const Deployment& deployment) {
-  std::vector<DeployedFiles> parts;
-  std::size_t size = 0;
-  for (const auto& file : deployment.code) {
-    const std::size_t added =
-        annotation_bytes(data_entry(flat_file_name(file.first), file.second).line);
-    size += added;
-    if (parts.empty() || size > kAnnotatedEntriesBytesMax) {
-      parts.emplace_back();
-      size = added;
-    }
-    parts.back().insert(file);
-  }
-  CodeMap all;
-  for (const DeployedFiles& part : parts) {
-    const CodeMap one = code_map(deployment, part);
-    all.object += one.object;
-    all.volume_source += one.volume_source;
-  }
-  return all;
-}
-
-/// These parts of a pod give it a copy of the code. All are empty if there is no code.
-struct CodeCopy {
-  std::string container;
-  std::string mount;
-  std::string volume;
-};
-
-/// code_maps() must have accepted the paths.
-CodeCopy code_copy(const DeployedFiles& code, const std::string& image) {
-  if (code.empty()) return {};
-  std::set<std::string> names;
-  for (const auto& [path, contents] : code) {
-    std::string name;  // The kubelet expands $(NAME) in arguments, and reads $$ as $.
-    for (const char c : path.substr(0, path.find('/'))) name.append(c == '$' ? 2 : 1, c);
-    names.insert(yaml_string(name).value());
-  }
-  const std::string release = fmt::format("{}/{}", kReleasesDirectory, kCurrentRelease);
-  return {fmt::format(kCodeContainer, fmt::arg("image", image), fmt::arg("release", release),
-                      fmt::arg("releases", kReleasesDirectory),
-                      fmt::arg("names", fmt::to_string(fmt::join(names, ", ")))),
-          fmt::format(kCodeMount, release), kCodeVolume};
-}
-
 std::string secret_object(const config::Configuration& service, const std::string& owner,
                           const BoxSecrets& secrets) {
   DeployedFiles entries = secrets.keys;
@@ -499,28 +293,17 @@ std::string secret_object(const config::Configuration& service, const std::strin
 
 std::string exporter_objects(const config::Configuration& service, const std::string& name,
                              const std::string& image) {
-  const std::string labels = labels_of(service, "ovid-metrics");
-  const auto header = [&](const char* version, const char* kind) {
-    return fmt::format(kObjectHeader, version, kind, service.name + "-" + name, labels);
-  };
-  return header("apps/v1", "Deployment") +
+  const char* const application = "ovid-metrics";
+  const std::string labels = labels_of(service, application);
+  return object_header(service, "apps/v1", "Deployment", name, application) +
          fmt::format(kExporterDeployment, fmt::arg("name", service.name),
                      fmt::arg("exporter", name), fmt::arg("labels", labels),
                      fmt::arg("image", image), fmt::arg("port", Exporter::kPort)) +
-         header("v1", "Service") + fmt::format(kExporterService, labels, Exporter::kPort);
+         object_header(service, "v1", "Service", name, application) +
+         fmt::format(kExporterService, labels, Exporter::kPort);
 }
 
 }  // namespace
-
-bool fits_config_maps(const DeployedFiles& code) {
-  std::size_t size = 0;
-  std::size_t names = 0;
-  for (const auto& file : code) {
-    size += entry_bytes(file);
-    names += file.first.size();
-  }
-  return size <= kPodCodeBytesMax && names <= kPodPathBytesMax;
-}
 
 std::string with_pod_addresses(const config::Configuration& service) {
   require_object_name(service.name);
@@ -563,23 +346,22 @@ DeployedFiles kubernetes_files(const Deployment& deployment, const std::string& 
   const config::Configuration& service = deployment.service;
   const auto quoted_image = yaml_string(image);
   if (!quoted_image) throw base::CannotStart("--image is not valid UTF-8");
-  const CodeMap code = code_maps(deployment);
-  const CodeCopy copy = code_copy(deployment.code, *quoted_image);
-  std::string objects = shared_objects(service) + code.object;
+  const PackedCode code = pack_code(deployment, *quoted_image);
+  std::string objects = shared_objects(service) + code.config_maps;
   std::string secrets;
   for (const config::Box& box : service.boxes) {
     secrets += secret_object(service, box.name, deployment.secrets.at(box.name));
     objects += object_header(service, "apps/v1", "StatefulSet", box.name);
-    objects += fmt::format(
-        kStatefulSet, fmt::arg("name", service.name), fmt::arg("box", box.name),
-        fmt::arg("labels", labels_of(service)), fmt::arg("host", box.host),
-        fmt::arg("zone", box.zone.empty() ? "" : fmt::format(kZoneSelector, box.zone)),
-        fmt::arg("port", box.port), fmt::arg("ports", gateway_ports(service, box.name)),
-        fmt::arg("image", *quoted_image), fmt::arg("socket", kProbeSocket),
-        fmt::arg("memory", memory_mib_for(deployment.capacities.at(box.name))),
-        fmt::arg("volume", volume_gib), fmt::arg("code", code.volume_source + copy.volume),
-        fmt::arg("init", copy.container), fmt::arg("mount", copy.mount),
-        fmt::arg("grace", (kKubernetesGraceDefault + deployment.drain).count()));
+    objects +=
+        fmt::format(kStatefulSet, fmt::arg("name", service.name), fmt::arg("box", box.name),
+                    fmt::arg("labels", labels_of(service)), fmt::arg("host", box.host),
+                    fmt::arg("zone", box.zone.empty() ? "" : fmt::format(kZoneSelector, box.zone)),
+                    fmt::arg("port", box.port), fmt::arg("ports", gateway_ports(service, box.name)),
+                    fmt::arg("image", *quoted_image), fmt::arg("socket", kProbeSocket),
+                    fmt::arg("memory", memory_mib_for(deployment.capacities.at(box.name))),
+                    fmt::arg("volume", volume_gib), fmt::arg("code", code.volumes),
+                    fmt::arg("init", code.init_container), fmt::arg("mount", code.mount),
+                    fmt::arg("grace", (kKubernetesGraceDefault + deployment.drain).count()));
   }
   if (const auto& exporter = deployment.exporter) {
     BoxSecrets own;

@@ -2,20 +2,11 @@
 // Kubernetes manifests. Each box is a StatefulSet of one pod, so that it mounts only its own key,
 // and any box can be removed without renaming another.
 
-#include <cstddef>
 #include <string>
 
 #include "app/commands/deploy/deployment.hpp"
 
 namespace ovid::app {
-
-/// Each StatefulSet lists all paths of the code twice.
-inline constexpr std::size_t kPodPathBytesMax = std::size_t{80} << 10;
-/// The ConfigMaps of each release stay in the cluster's database until somebody deletes them.
-/// This is also what one ConfigMap holds, so any file within this limit fits.
-inline constexpr std::size_t kPodCodeBytesMax = std::size_t{1} << 20;
-
-bool fits_config_maps(const DeployedFiles& code);
 
 /// The service file with the addresses and password files of the pods. Throws base::CannotStart if
 /// one of its names is not valid in Kubernetes.

@@ -3,6 +3,8 @@ app_commands_deploy_files = files(
   'install_script.cpp',
   'install_settings.cpp',
   'kubernetes.cpp',
+  'kubernetes_code.cpp',
+  'kubernetes_yaml.cpp',
   'npm_project.cpp',
   'output_directory.cpp',
   'project_files.cpp',

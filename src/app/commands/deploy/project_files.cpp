@@ -17,7 +17,7 @@
 #include <unistd.h>
 
 #include "app/commands/deploy/install_settings.hpp"
-#include "app/commands/deploy/kubernetes.hpp"
+#include "app/commands/deploy/kubernetes_code.hpp"
 #include "app/commands/deploy/npm_project.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/words.hpp"
