@@ -183,12 +183,23 @@ class KeyGenerator {
           fmt::format("cannot use the directory {}: {}", directory_, std::strerror(errno)));
     if (flock(lock.number(), LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
       throw base::CannotStart("another `ovid keys` is using " + directory_);
-    if (created || (options_.directory.empty() && fs::is_empty(directory_))) {
+    if (created || (options_.directory.empty() && fs::is_empty(directory_)))
       fchmod(lock.number(), S_IRWXU);  // an empty one is a leftover
-      replace_with_mode(directory_ + "/.gitignore", "*\n", kOwnerOnly);
-    }
+    keep_out_of_git(created || options_.directory.empty());
     sync_parent(directory_);
     return lock;
+  }
+
+  /// A directory that the user has made and named may have other files, which belong in git.
+  void keep_out_of_git(bool has_only_keys) const {
+    const std::string path = directory_ + "/.gitignore";
+    if (may_exist(path)) return;
+    try {
+      replace_with_mode(path, has_only_keys ? "*\n" : "*.key_secret\n*.password\n*.token\n",
+                        kOwnerOnly);
+    } catch (const base::CannotStart& error) {
+      warn(error.what());  // A run that changes no key also works in a read-only directory.
+    }
   }
 
   /// Empty if there is no certificate. The secret one may have been moved to its host.

@@ -84,6 +84,22 @@ class Keys(Case):
         self.keys()
         self.assertEqual({path.stat().st_mode & 0o777 for path in secrets}, {0o600})
 
+    def test_a_recovered_directory_gets_a_gitignore_but_keeps_its_own(self):
+        self.keys()
+        ignored = self.grid.directory / "store.keys" / ".gitignore"
+        for options in (), ("--operator", "new"), ("--rotate", "a"):
+            ignored.unlink()
+            self.keys(*options)
+            self.assertEqual(ignored.read_text(), "*\n")
+        ignored.write_text("mine")
+        self.keys()
+        self.assertEqual(ignored.read_text(), "mine")
+
+    def test_a_directory_with_other_files_ignores_only_its_secrets(self):
+        self.keys("--dir", ".")
+        self.assertEqual((self.grid.directory / ".gitignore").read_text().split(),
+                         ["*.key_secret", "*.password", "*.token"])
+
     def test_data_does_not_inherit_the_mode_of_a_leftover_draft(self):
         self.addCleanup(os.umask, os.umask(0o077))
         self.grid.start_all()
