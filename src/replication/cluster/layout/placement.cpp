@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <cstddef>
 #include <cstdint>
 #include <iterator>
 #include <optional>
+#include <set>
 #include <tuple>
 #include <utility>
 
@@ -295,6 +297,38 @@ std::optional<std::string> split_host_warning(const Spec& spec) {
   return std::nullopt;
 }
 
+/// Drops case, separators and leading zeros. Numbers stay apart, so that r1-11 is not r11-1.
+std::string canonical_zone(const std::string& zone) {
+  std::string canonical;
+  bool is_in_number = false;
+  for (const char each : zone) {
+    const auto c = static_cast<unsigned char>(each);
+    const bool is_digit = std::isdigit(c) != 0;
+    if (is_digit && !is_in_number) canonical += '#';
+    is_in_number = is_digit;
+    if (std::isalnum(c) != 0 && (c != '0' || canonical.back() != '#'))
+      canonical += static_cast<char>(std::tolower(c));
+  }
+  return canonical;
+}
+
+std::vector<std::string> zone_spelling_warnings(const Spec& spec) {
+  std::map<std::string, std::set<std::string>> spellings;
+  for (const auto& [box, zone] : spec.zones)
+    if (spec.boxes.contains(box)) spellings[canonical_zone(zone)].insert(zone);
+  std::set<std::string> preferred;
+  for (const auto& [name, zone] : spec.leader_zones) preferred.insert(canonical_zone(zone));
+  std::vector<std::string> warnings;
+  for (const auto& [canonical, zones] : spellings)
+    if (zones.size() > 1)
+      warnings.push_back(fmt::format(
+          "zones {} differ only in their spelling, but count as separate zones{}; spell them alike "
+          "if they are one zone",
+          fmt::join(zones, " and "),
+          preferred.contains(canonical) ? ", and a leader_zone matches only one of them" : ""));
+  return warnings;
+}
+
 }  // namespace
 
 std::map<std::string, AgentSpec> with_controller(const Spec& spec) {
@@ -325,7 +359,8 @@ void place_replicas(const Layout& layout, Change& change) {
 std::vector<std::string> placement_warnings(const Layout& layout, const Reports& reports) {
   const Spec& spec = layout.spec;
   const FailureDomains domains(spec);
-  if (domains.is_single(DomainKind::Host)) return {};
+  std::vector<std::string> warnings = zone_spelling_warnings(spec);
+  if (domains.is_single(DomainKind::Host)) return warnings;
   const auto agents = with_controller(spec);
   std::map<std::pair<DomainKind, bool>, std::vector<std::string>> groups;
   for (const auto& [id, plan] : layout.groups) {
@@ -343,7 +378,6 @@ std::vector<std::string> placement_warnings(const Layout& layout, const Reports&
                       labels.at(layout.box_name(*box))));
     }
   }
-  std::vector<std::string> warnings;
   if (auto split = split_host_warning(spec)) warnings.push_back(*std::move(split));
   for (const auto& [key, names] : groups)
     warnings.push_back(majority_warning(layout, key.first, names, key.second));

@@ -20,8 +20,9 @@ std::string set_of(const AgentSpec& spec);
 /// Sets the boxes of each goal, which on entry are those of its present boxes that may stay.
 void place_replicas(const Layout& layout, Change& change);
 
-/// Warns briefly of the hosts and zones that hold a majority of a group's voters, and of a host in
-/// several zones. A group that is in no report is judged by its plan.
+/// Warns briefly of the hosts and zones that hold a majority of a group's voters, of a host in
+/// several zones, and of zones that are spelled almost alike. A group that is in no report is
+/// judged by its plan.
 std::vector<std::string> placement_warnings(const Layout& layout, const Reports& reports);
 
 /// Names the commands that rebalance this grid.
