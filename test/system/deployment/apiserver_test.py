@@ -1,5 +1,5 @@
-"""A real kube-apiserver, alone in a network namespace, accepts the generated manifests, and its
-controllers enforce their disruption budget."""
+"""A real kube-apiserver, alone in a network namespace, accepts the generated manifests. Its
+controllers enforce their disruption budget, and its scheduler spreads their pods over zones."""
 import json
 import pathlib
 import re
@@ -14,6 +14,7 @@ from support.manifests import ESCAPED_FILES, PASSWORDS, files_of, projected_file
 from support.service import Service
 
 PREVIOUS = pathlib.Path(__file__).resolve().with_name("previous_manifests.yaml")
+ZONE = "topology.kubernetes.io/zone"
 
 
 class ApiServer(unittest.TestCase):
@@ -88,7 +89,8 @@ class ApiServer(unittest.TestCase):
 
     def start_controllers(self):
         self.serve("kube-controller-manager", "--kubeconfig=kubeconfig", "--leader-elect=false",
-                   "--secure-port=0", "--controllers=statefulset,disruption")
+                   "--secure-port=0",
+                   "--controllers=statefulset,disruption,persistentvolume-binder")
 
     def check_budget(self, namespace):
         def healthy():
@@ -203,6 +205,72 @@ class ApiServer(unittest.TestCase):
             self.create_namespace(namespace)
             self.assertIn("--server-side", self.apply(namespace))
             self.pod_with(namespace, files)
+
+    def create(self, kind, name, labels=None, **fields):
+        (self.home / "object.json").write_text(json.dumps({
+            "apiVersion": "v1", "kind": kind, "metadata": {"name": name, "labels": labels},
+            **fields}))
+        self.check("create -f object.json")
+
+    def start_scheduler(self):
+        """The name of a node begins with its zone. Zone x has the most room, and so attracts pods.
+        A claim is bound only once its pod has a node."""
+        self.start_controllers()
+        self.serve("kube-scheduler", "--kubeconfig=kubeconfig", "--leader-elect=false",
+                   "--secure-port=0")
+        for node in "x1", "x2", "x3", "x4", "x5", "y1", "y2", "z1", "z2":
+            size = 1000 if node[0] == "x" else 16
+            self.create("Node", node, {"kubernetes.io/hostname": node, ZONE: node[0]}, status={
+                "allocatable": {"cpu": size, "memory": f"{4 * size}Gi", "pods": 99}})
+        self.check("taint nodes --all node.kubernetes.io/not-ready-")
+        self.create("StorageClass", "zonal", apiVersion="storage.k8s.io/v1",
+                    provisioner="kubernetes.io/no-provisioner",
+                    volumeBindingMode="WaitForFirstConsumer")
+        self.check("annotate storageclass zonal storageclass.kubernetes.io/is-default-class=true")
+
+    def create_volume(self, name, zone, **spec):
+        if zone:
+            spec["nodeAffinity"] = {"required": {"nodeSelectorTerms": [
+                {"matchExpressions": [{"key": ZONE, "operator": "In", "values": [zone]}]}]}}
+        self.create("PersistentVolume", name, spec={
+            "storageClassName": "zonal", "capacity": {"storage": "8Gi"},
+            "accessModes": ["ReadWriteOnce"], "csi": {"driver": "test", "volumeHandle": name},
+            **spec})
+
+    def scheduled_zones(self, namespace, boxes, bound=""):
+        """`boxes` has the zone of each box, or a dash. `bound` is the zone of existing volumes."""
+        names = "abcde"[:len(boxes)]
+        self.service.configure({
+            "name": "store", "security": "none", "agents": {"kv": {"type": "kvs"}},
+            "boxes": {name: {"address": f"{name}:5101", **({} if zone == "-" else {"zone": zone})}
+                      for name, zone in zip(names, boxes, strict=True)}})
+        self.create_namespace(namespace)
+        for name in names:
+            claim = {"claimRef": {"namespace": namespace, "name": f"data-store-{name}-0"}}
+            self.create_volume(f"{namespace}-{name}", bound, **(claim if bound else {}))
+        self.apply(namespace)
+
+        def nodes():
+            found = self.check(f"-n {namespace} get pods -o jsonpath={{..nodeName}}").split()
+            return len(set(found)) == len(boxes) and found
+
+        return "".join(sorted(node[0] for node in wait_until(nodes, "a node for each pod", 0.5)))
+
+    def test_boxes_spread_over_zones_but_no_pod_stays_pending_for_that(self):
+        self.start_scheduler()
+        for namespace, boxes, expected in (("three", "---", "xyz"), ("five", "-----", "xxyy?zz?"),
+                                           ("one-stated", "--x", "xyz"),
+                                           ("two-stated", "---xx", "xxyy?zz?"),
+                                           ("all-stated", "xxx", "xxx")):
+            with self.subTest(namespace):
+                self.assertRegex(self.scheduled_zones(namespace, boxes), f"^{expected}$")
+        self.assertEqual(self.scheduled_zones("bound", "---", bound="x"), "xxx")
+        self.check("cordon y1 y2 z1 z2")
+        self.assertEqual(self.scheduled_zones("full", "---"), "xxx")
+        self.check("delete nodes y1 y2 z1 z2")
+        self.assertEqual(self.scheduled_zones("one-zone", "---"), "xxx")
+        self.check(f"label nodes --all {ZONE}-")
+        self.assertEqual(self.scheduled_zones("unlabelled", "---"), "xxx")
 
 
 if __name__ == "__main__":

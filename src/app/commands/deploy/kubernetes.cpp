@@ -1,5 +1,6 @@
 #include "app/commands/deploy/kubernetes.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -70,6 +71,13 @@ constexpr const char* kStatefulSet = R"(spec:
             - topologyKey: kubernetes.io/hostname
               labelSelector:
                 matchLabels: {{{labels}}}
+          # Only a preference, because a volume or a small cluster may leave no other zone.
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector:
+                  matchLabels: {{{labels}}}
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
@@ -349,7 +357,10 @@ DeployedFiles kubernetes_files(const Deployment& deployment, const std::string& 
   const PackedCode code = pack_code(deployment, *quoted_image);
   std::string objects = shared_objects(service) + code.config_maps;
   std::string secrets;
-  for (const config::Box& box : service.boxes) {
+  // Pods are scheduled in about this order, and can avoid only the zones of those before them.
+  std::vector<config::Box> boxes = service.boxes;
+  std::ranges::stable_sort(boxes, {}, [](const config::Box& box) { return box.zone.empty(); });
+  for (const config::Box& box : boxes) {
     secrets += secret_object(service, box.name, deployment.secrets.at(box.name));
     objects += object_header(service, "apps/v1", "StatefulSet", box.name);
     objects +=

@@ -1,5 +1,6 @@
 """Hosts, zones and `ovid apply --rebalance`."""
 import collections
+import re
 import unittest
 
 from support import isolate, wait_until
@@ -44,6 +45,21 @@ class Files(ServiceCase):
         with Service(settings) as service:
             self.assert_fails(service, "box a in zone east and box b in no zone", "check", status=0)
 
+    def test_check_warns_of_zones_that_differ_only_in_their_spelling(self):
+        for one, other, is_alike in (
+                ("East", "east", True), ("eu-1a", "eu_1a", True), ("eu-1a", "eu1-a", True),
+                ("DC-01", "dc1", True), ("us-east", "useast", True), ("eu-1a", "eu-1b", False),
+                ("r1-11", "r11-1", False), ("dc1", "dc10", False), ("dc", "dc0", False),
+                ("east", "east", False)):
+            settings = zoned_store("ace", leader_zone=one)
+            settings["boxes"]["a"]["zone"], settings["boxes"]["c"]["zone"] = one, other
+            with self.subTest(one=one, other=other), Service(settings) as service:
+                result = service.run("check", service.file)
+                self.assertEqual(result.returncode, 0)
+                self.assertEqual("spelling" in result.stderr, is_alike, result)
+                if is_alike:
+                    self.assertRegex(result.stderr, f"zones {one} and {other} .*leader_zone")
+
     def test_invalid_zones_are_errors(self):
         numbered = zoned_store()
         numbered["boxes"]["a"]["zone"] = 1
@@ -62,6 +78,17 @@ class Files(ServiceCase):
             manifests = (service.directory / "out" / "service.yaml").read_text()
             self.assertEqual(manifests.count('{topology.kubernetes.io/zone: "west"}'), 2)
             self.assertEqual(manifests.count('zone = "west"'), 2)
+
+    def test_pods_prefer_separate_zones_and_those_without_a_choice_come_first(self):
+        settings = zoned_store("ace")
+        del settings["boxes"]["a"]["zone"]
+        with Service(settings) as service:
+            service.check("keys", service.file)
+            service.check("deploy", service.file, "--to", "kubernetes", "-o", "out")
+            manifests = (service.directory / "out" / "service.yaml").read_text()
+            self.assertEqual(re.findall(
+                r'(?s)kind: StatefulSet.*?"store-(.)".*?preferred.*?topologyKey: (\S+)', manifests),
+                [(box, "topology.kubernetes.io/zone") for box in "cea"])
 
 
 class Rebalancing(ServiceCase):
