@@ -126,7 +126,33 @@ std::vector<std::string> certified_names(const X509* certificate) {
   return names;
 }
 
+using OwnedX509 = std::unique_ptr<X509, void (*)(X509*)>;
+
+std::string der_of(X509* certificate) {
+  std::vector<unsigned char> bytes(
+      static_cast<std::size_t>(std::max(i2d_X509(certificate, nullptr), 0)));
+  unsigned char* end = bytes.data();
+  if (bytes.empty() || i2d_X509(certificate, &end) < 0) throw std::bad_alloc();
+  return {bytes.begin(), bytes.end()};
+}
+
+OwnedX509 x509_of(const std::string& der) {
+  const std::vector<unsigned char> bytes(der.begin(), der.end());
+  const unsigned char* next = bytes.data();
+  return {d2i_X509(nullptr, &next, static_cast<long>(bytes.size())), X509_free};
+}
+
 }  // namespace
+
+bool Certificate::is_signed_by(const Certificate& signer) const {
+  if (issuer != signer.subject) return false;
+  const OwnedX509 own = x509_of(der);
+  const OwnedX509 other = x509_of(signer.der);
+  EVP_PKEY* const key = other ? X509_get0_pubkey(other.get()) : nullptr;
+  const bool is_signed = own && key && X509_verify(own.get(), key) == 1;
+  ERR_clear_error();
+  return is_signed;
+}
 
 Certificates certificates_in(const std::string& pem) {
   const std::unique_ptr<BIO, void (*)(BIO*)> input(
@@ -134,11 +160,13 @@ Certificates certificates_in(const std::string& pem) {
   if (!input) throw std::bad_alloc();
   std::string passphrase;  // Without one, OpenSSL might prompt on the terminal.
   Certificates all;
-  while (const std::unique_ptr<X509, void (*)(X509*)> each{
+  while (const OwnedX509 each{
       PEM_read_bio_X509_AUX(input.get(), nullptr, nullptr, passphrase.data()), X509_free})
     all.push_back(
-        {.subject = distinguished_name(X509_get_subject_name(each.get())),
+        {.der = der_of(each.get()),
+         .subject = distinguished_name(X509_get_subject_name(each.get())),
          .issuer = distinguished_name(X509_get_issuer_name(each.get())),
+         .issuer_key_id = asn1_bytes(X509_get0_authority_key_id(each.get())),
          .public_key = asn1_bytes(X509_get0_pubkey_bitstr(each.get())),
          .names = certified_names(each.get()),
          .not_before = asn1_time(X509_get0_notBefore(each.get())),
@@ -149,6 +177,10 @@ Certificates certificates_in(const std::string& pem) {
 }
 
 #else
+
+bool Certificate::is_signed_by(const Certificate& /*signer*/) const {
+  return false;
+}
 
 Certificates certificates_in(const std::string& /*pem*/) {
   return {};

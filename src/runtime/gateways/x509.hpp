@@ -30,13 +30,17 @@ struct Validity {
 std::string utc_text(Validity::Time time);
 
 struct Certificate {
-  bool is_self_signed() const { return subject == issuer; }
+  /// Returns whether the signer has the issuer's name, and the key that made the signature.
+  bool is_signed_by(const Certificate& signer) const;
+  bool is_self_signed() const { return is_signed_by(*this); }
   /// Returns whether a client accepts the certificate for this host name or IP address.
   bool covers(const std::string& host) const;
   bool operator==(const Certificate&) const = default;
 
+  std::string der;  ///< The whole certificate.
   std::string subject;
   std::string issuer;
+  std::string issuer_key_id;  ///< Its authority key identifier, which may be empty.
   std::string public_key;
   /// Its DNS names and IP addresses, or its common name if it has none.
   std::vector<std::string> names;

@@ -5,11 +5,12 @@ import tempfile
 import unittest
 
 from support import has_feature, require_programs, skip
-from support.certificates import AUTHORITY, issue
+from support.certificates import AUTHORITY, SERVER, issue
 from support.configurations import store_service
 from support.service import Service
 
 # Each certificate has an issuer, the days on which it begins and ends, and maybe an extension.
+# Those whose names differ only after a dot have the same subject.
 CERTIFICATES = {
     "root": ("root", (-900, 900), AUTHORITY),
     "next_root": ("next_root", (-9, 900), AUTHORITY),
@@ -27,6 +28,17 @@ CERTIFICATES = {
     "of_middle": ("middle", (-1, 89)),
     "of_lapsed": ("lapsed", (-2, 89)),
     "of_next_root": ("next_root", (-1, 89)),
+    "root.twin": ("root.twin", (-900, 900), AUTHORITY),
+    "middle.twin": ("root.twin", (-400, 400), AUTHORITY),
+    "middle.next": ("root", (-9, 400), AUTHORITY),
+    "of_twin": ("root.twin", (-1, 89)),
+    "older_of_twin": ("root.twin", (-60, 30)),
+    "of_twin_middle": ("middle.twin", (-1, 89)),
+    "of_next_middle": ("middle.next", (-0.5, 89)),
+    "root.server": ("root", (-30, 60)),
+    "bare": ("root", (-20, 70), SERVER, "none"),
+    "newer_bare": ("root", (-1, 89), SERVER, "none"),
+    "bare_of_twin": ("root.twin", (-1, 89), SERVER, "none"),
     "named": ("root", (-3, 87), "subjectAltName=DNS:api.shop.test"),
     "wildcard": ("root", (-1, 89), "subjectAltName=DNS:*.SHOP.test"),
     "client": ("root", (-1, 89), "subjectAltName=IP:127.0.0.1 -addext extendedKeyUsage=clientAuth")}
@@ -160,6 +172,48 @@ class Credentials(unittest.TestCase):
                                  ("of_middle middle", "of_middle", "lacks an intermediate")):
             with self.subTest(reason):
                 self.assert_needs(LOCKOUT, self.files(old), self.files(new), reason)
+
+    def test_a_real_certificate_replaces_a_newer_trial_certificate(self):
+        for chain in "older", "of_middle middle", "bare", "root.server":
+            for options in (), ("can-keep",):
+                with self.subTest(chain=chain, options=options):
+                    plan = self.plan(self.files("next_trial"), self.files(chain), *options)
+                    self.assertNotRegex(plan, "(?m)^(refuse|keep)")
+                    self.assertIn("install the certificate", plan)
+
+    def test_another_authority_is_a_lockout_whatever_its_name_and_dates(self):
+        for old, new, reason in (("current", "of_twin", "another key"),
+                                 ("current", "older_of_twin", "another key"),
+                                 ("current root", "of_twin root", "another key"),
+                                 ("root.server", "of_twin", "another key"),
+                                 ("of_next_root", "current", "another root"),
+                                 ("of_middle middle", "of_twin_middle middle.twin", "another key"),
+                                 ("of_middle middle", "of_next_middle middle", "an intermediate"),
+                                 ("bare root", "bare_of_twin", "another key"),
+                                 ("bare", "bare_of_twin root.twin", "another key"),
+                                 ("bare", "bare_of_twin", "without key identifiers"),
+                                 ("current", "newer_bare", "without key identifiers")):
+            with self.subTest(old=old, new=new):
+                change = self.files(old), self.files(new)
+                self.assert_needs(LOCKOUT, *change, reason)
+                for options in (), ("can-keep",):
+                    self.assertRegex(self.plan(*change, *options), f"refuse .*{reason}")
+
+    def test_one_authority_is_recognized_through_intermediates_and_without_identifiers(self):
+        for old, new in (("of_middle middle", "of_next_middle middle.next"),
+                         ("of_middle middle root", "of_next_middle root middle.next"),
+                         ("bare", "newer_bare root"), ("bare root", "newer_bare"),
+                         ("bare", "newer root"), ("bare", "bare root")):
+            with self.subTest(old=old, new=new):
+                self.assert_installs(self.files(old), self.files(new), "install the certificate")
+
+    def test_a_host_keeps_a_renewal_unless_it_is_known_to_be_from_another_authority(self):
+        for own, shipped in (("of_next_middle middle.next", "of_middle middle"),
+                             ("of_middle middle", "current"), ("newer_bare", "bare"),
+                             ("next_trial", "trial"), ("of_twin", "expired")):
+            with self.subTest(own=own, shipped=shipped):
+                plan = self.plan(self.files(own), self.files(shipped), "can-keep")
+                self.assertRegex(plan, "^keep")
 
     def test_a_rotation_keeps_one_token_at_each_step(self):
         old, new = {"old": "hush-1"}, {"new": "hush-2"}

@@ -86,13 +86,54 @@ bool has_authority(const Certificates& bundle, const Certificate& authority, Val
   });
 }
 
-/// Returns the issuers to which the chain leads, in order. A client must trust one of them.
-std::vector<std::string> issuers_along(const Certificates& chain) {
-  std::vector<std::string> issuers;
-  for (auto each = chain.begin(); each != chain.end() && issuers.size() < chain.size();
-       each = std::ranges::find(chain, each->issuer, &Certificate::subject))
-    issuers.push_back(each->issuer);
-  return issuers;
+/// Returns the first certificate of the chain, followed by the signer of each as far as the chain
+/// has them. A client must trust the issuer of one of these.
+Certificates signing_path(const Certificates& chain) {
+  Certificates path;
+  const auto is_next = [&path](const Certificate& each) {
+    return path.back().is_signed_by(each) && std::ranges::count(path, each) == 0;
+  };
+  for (auto each = chain.begin(); each != chain.end(); each = std::ranges::find_if(chain, is_next))
+    path.push_back(*each);
+  return path;
+}
+
+/// How the issuers of two certificates compare, in the order of growing likeness.
+enum class IssuerMatch { OtherName, OtherKey, UnknownKey, Same };
+
+/// `known` has the certificates that may have signed them. Without the signer, only key identifiers
+/// can tell. Clients also go by those, even if the keys are the same.
+IssuerMatch issuer_match(const Certificate& one, const Certificate& other,
+                         const Certificates& known) {
+  if (one == other) return IssuerMatch::Same;
+  if (one.issuer != other.issuer) return IssuerMatch::OtherName;
+  const bool has_ids = !one.issuer_key_id.empty() && !other.issuer_key_id.empty();
+  if (has_ids && one.issuer_key_id != other.issuer_key_id) return IssuerMatch::OtherKey;
+  for (const Certificate& signer : known) {
+    const bool signs_one = one.is_signed_by(signer);
+    if (signs_one != other.is_signed_by(signer)) return IssuerMatch::OtherKey;
+    if (signs_one) return IssuerMatch::Same;
+  }
+  return has_ids ? IssuerMatch::Same : IssuerMatch::UnknownKey;
+}
+
+/// Returns the best match between the issuers along the new chain and those of `wanted`, which is a
+/// part of the old chain.
+IssuerMatch best_issuer_match(const Certificates& wanted, Certificates before,
+                              const Certificates& after) {
+  Certificates known = std::move(before);
+  known.insert(known.end(), after.begin(), after.end());
+  IssuerMatch best = IssuerMatch::OtherName;
+  for (const Certificate& next : signing_path(after))
+    for (const Certificate& old : wanted) best = std::max(best, issuer_match(old, next, known));
+  return best;
+}
+
+/// Dates do not tell whether a certificate of another authority is outdated. A self-signed one has
+/// no authority, and its owner renews it with any key.
+bool dates_decide(const Certificates& before, const Certificates& after) {
+  return after.front().is_self_signed() ||
+         best_issuer_match(signing_path(before), before, after) >= IssuerMatch::UnknownKey;
 }
 
 /// Returns why the clients of the old chain would reject the new one.
@@ -109,13 +150,21 @@ base::Error chain_lockout(const Certificates& before, const Certificates& after,
     return base::Error(fmt::format("no longer names {}", fmt::join(old.names, " or ")));
   // The owner of a self-signed certificate has to update the clients for any replacement.
   if (old.is_self_signed()) return {};
-  const std::string root = issuers_along(before).back();
-  const std::vector<std::string> issuers = issuers_along(after);
+  const Certificate top = signing_path(before).back();
+  const std::string& root = top.issuer;
+  const IssuerMatch match = best_issuer_match({top}, before, after);
+  if (match == IssuerMatch::Same) return {};
   if (next.is_self_signed()) return base::Error("is self-signed, but clients trust " + root);
-  if (std::ranges::count(issuers, root) > 0) return {};
+  if (match == IssuerMatch::OtherKey)
+    return base::Error(fmt::format("has another root: its authority {} has another key", root));
+  if (match == IssuerMatch::UnknownKey)
+    return base::Error(fmt::format(
+        "may have another root: without key identifiers, the file must end with the certificate "
+        "of {}",
+        root));
   return base::Error(
       fmt::format("lacks an intermediate or has another root: its chain ends at {} instead of {}",
-                  issuers.back(), root));
+                  signing_path(after).back().issuer, root));
 }
 
 /// Returns which credentials of all clients would be rejected.
@@ -181,7 +230,9 @@ class CredentialPlanner {
     const GatewayAccess shipped = access_with(server, change_.shipped.files, now_);
     if (own.chain.empty() || shipped.chain.empty() || own.chain == shipped.chain) return;
     const bool has_expired = gateways::chain_validity({}, shipped.chain).not_after < now_;
-    if (!has_expired && !predates(shipped.chain.front(), own.chain.front())) return;
+    const bool is_outdated = predates(shipped.chain.front(), own.chain.front()) &&
+                             dates_decide(own.chain, shipped.chain);
+    if (!has_expired && !is_outdated) return;
     const std::string& host = change_.box.host;
     std::string fault = own.error.empty() ? own.invalid : own.error;
     if (shipped.is_usable() && shipped.chain.front().covers(host) &&
@@ -277,6 +328,7 @@ class CredentialPlanner {
                      certificate_summary(old),
                      old.is_self_signed() ? "; clients must already trust the new one" : ""));
     if (gateways::chain_validity({}, before.chain).not_after < now_) return;
+    if (!dates_decide(before.chain, after.chain)) return;
     if (predates(next, old))
       refuse_older(subject + " is older than the installed one");
     else if (next.issuer == old.issuer && next.not_before < old.not_before + kBackdatingMax &&
