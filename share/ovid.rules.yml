@@ -246,6 +246,8 @@ groups:
             < 3600
           unless group:ovid_capacity_use:ratio{attribute!="idempotency_capacity"}
             <= (max_over_time(group:ovid_capacity_use:ratio[1h] offset 1m) < 0.8)
+          unless max_over_time(group:ovid_capacity_use:ratio{attribute="idempotency_capacity"}[10m])
+            <= 1.05 * (max_over_time(group:ovid_capacity_use:ratio[1h] offset 10m) < 0.8)
         for: 90s
         labels:
           severity: warning

@@ -145,7 +145,8 @@ OwnedX509 x509_of(const std::string& der) {
 }  // namespace
 
 bool Certificate::is_signed_by(const Certificate& signer) const {
-  if (issuer != signer.subject) return false;
+  if (issuer != signer.subject || (!issuer_serial.empty() && issuer_serial != signer.serial))
+    return false;
   const OwnedX509 own = x509_of(der);
   const OwnedX509 other = x509_of(signer.der);
   EVP_PKEY* const key = other ? X509_get0_pubkey(other.get()) : nullptr;
@@ -167,6 +168,8 @@ Certificates certificates_in(const std::string& pem) {
          .subject = distinguished_name(X509_get_subject_name(each.get())),
          .issuer = distinguished_name(X509_get_issuer_name(each.get())),
          .issuer_key_id = asn1_bytes(X509_get0_authority_key_id(each.get())),
+         .issuer_serial = asn1_bytes(X509_get0_authority_serial(each.get())),
+         .serial = asn1_bytes(X509_get0_serialNumber(each.get())),
          .public_key = asn1_bytes(X509_get0_pubkey_bitstr(each.get())),
          .names = certified_names(each.get()),
          .not_before = asn1_time(X509_get0_notBefore(each.get())),

@@ -30,7 +30,7 @@ struct Validity {
 std::string utc_text(Validity::Time time);
 
 struct Certificate {
-  /// Returns whether the signer has the issuer's name, and the key that made the signature.
+  /// Returns whether the signer is the issuer that this certificate names, and has signed it.
   bool is_signed_by(const Certificate& signer) const;
   bool is_self_signed() const { return is_signed_by(*this); }
   /// Returns whether a client accepts the certificate for this host name or IP address.
@@ -41,6 +41,8 @@ struct Certificate {
   std::string subject;
   std::string issuer;
   std::string issuer_key_id;  ///< Its authority key identifier, which may be empty.
+  std::string issuer_serial;  ///< The serial number in that identifier, which may be empty.
+  std::string serial;
   std::string public_key;
   /// Its DNS names and IP addresses, or its common name if it has none.
   std::vector<std::string> names;

@@ -39,6 +39,10 @@ CERTIFICATES = {
     "bare": ("root", (-20, 70), SERVER, "none"),
     "newer_bare": ("root", (-1, 89), SERVER, "none"),
     "bare_of_twin": ("root.twin", (-1, 89), SERVER, "none"),
+    "next_root.crossed": ("root", (-9, 900), AUTHORITY, "keyid", "next_root"),
+    "root.renewed": ("root.renewed", (-9, 900), AUTHORITY, "keyid", "root"),
+    "with_serial": ("root", (-20, 70), SERVER, "keyid,issuer:always"),
+    "of_renewed_root": ("root.renewed", (-1, 89), SERVER, "keyid,issuer:always"),
     "named": ("root", (-3, 87), "subjectAltName=DNS:api.shop.test"),
     "wildcard": ("root", (-1, 89), "subjectAltName=DNS:*.SHOP.test"),
     "client": ("root", (-1, 89), "subjectAltName=IP:127.0.0.1 -addext extendedKeyUsage=clientAuth")}
@@ -181,6 +185,13 @@ class Credentials(unittest.TestCase):
                     self.assertNotRegex(plan, "(?m)^(refuse|keep)")
                     self.assertIn("install the certificate", plan)
 
+    def test_a_trial_certificate_does_not_hide_a_fault_of_the_real_one(self):
+        for chain, reason in (("expired", "deploy a valid one"), ("of_lapsed lapsed", "a valid one"),
+                              ("of_middle middle.next", "no certificate of its issuer")):
+            with self.subTest(chain):
+                plan = self.plan(self.files("next_trial"), self.files(chain), "can-keep")
+                self.assertRegex(plan, f"refuse .*{reason}")
+
     def test_another_authority_is_a_lockout_whatever_its_name_and_dates(self):
         for old, new, reason in (("current", "of_twin", "another key"),
                                  ("current", "older_of_twin", "another key"),
@@ -189,6 +200,8 @@ class Credentials(unittest.TestCase):
                                  ("of_next_root", "current", "another root"),
                                  ("of_middle middle", "of_twin_middle middle.twin", "another key"),
                                  ("of_middle middle", "of_next_middle middle", "an intermediate"),
+                                 ("current", "of_next_root next_root next_root.crossed", "root"),
+                                 ("with_serial", "of_renewed_root", "serial number"),
                                  ("bare root", "bare_of_twin", "another key"),
                                  ("bare", "bare_of_twin root.twin", "another key"),
                                  ("bare", "bare_of_twin", "without key identifiers"),

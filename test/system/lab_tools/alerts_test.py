@@ -99,8 +99,8 @@ class CyclesTest(RulesTest):
     def test_data_that_comes_and_goes_is_quiet_after_its_first_cycle(self):
         times = range(0, 3 * 3600, 30)
         self.assert_quiet([
-            each for use in ("used", "backlog", "parked") for period in (70, 225, 600, 1000, 3600)
-            for low in (0, 0.7)
+            each for use in ("used", "backlog", "parked", "idempotency")
+            for period in (70, 225, 600, 1000, 3600) for low in (0, 0.7)
             for each in capacity(use, sawtooth(period, low, 0.78), times, f"{use}/{period}/{low}")
         ], times, since=3700)
 

@@ -185,12 +185,13 @@ class KeyGenerator {
       throw base::CannotStart("another `ovid keys` is using " + directory_);
     if (created || (options_.directory.empty() && fs::is_empty(directory_)))
       fchmod(lock.number(), S_IRWXU);  // an empty one is a leftover
-    keep_out_of_git(created || options_.directory.empty());
+    keep_out_of_git(created || (fs::path(directory_) / "").parent_path().extension() == ".keys");
     sync_parent(directory_);
     return lock;
   }
 
-  /// A directory that the user has made and named may have other files, which belong in git.
+  /// A directory that the user has made and named otherwise may have other files, which belong in
+  /// git.
   void keep_out_of_git(bool has_only_keys) const {
     const std::string path = directory_ + "/.gitignore";
     if (may_exist(path)) return;

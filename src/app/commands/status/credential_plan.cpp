@@ -87,11 +87,12 @@ bool has_authority(const Certificates& bundle, const Certificate& authority, Val
 }
 
 /// Returns the first certificate of the chain, followed by the signer of each as far as the chain
-/// has them. A client must trust the issuer of one of these.
+/// has them, or up to a root. A client must trust the issuer of one of these.
 Certificates signing_path(const Certificates& chain) {
   Certificates path;
   const auto is_next = [&path](const Certificate& each) {
-    return path.back().is_signed_by(each) && std::ranges::count(path, each) == 0;
+    return !path.back().is_self_signed() && path.back().is_signed_by(each) &&
+           std::ranges::count(path, each) == 0;
   };
   for (auto each = chain.begin(); each != chain.end(); each = std::ranges::find_if(chain, is_next))
     path.push_back(*each);
@@ -108,13 +109,16 @@ IssuerMatch issuer_match(const Certificate& one, const Certificate& other,
   if (one == other) return IssuerMatch::Same;
   if (one.issuer != other.issuer) return IssuerMatch::OtherName;
   const bool has_ids = !one.issuer_key_id.empty() && !other.issuer_key_id.empty();
-  if (has_ids && one.issuer_key_id != other.issuer_key_id) return IssuerMatch::OtherKey;
+  const bool has_serials = !one.issuer_serial.empty() && !other.issuer_serial.empty();
+  if ((has_ids && one.issuer_key_id != other.issuer_key_id) ||
+      (has_serials && one.issuer_serial != other.issuer_serial))
+    return IssuerMatch::OtherKey;
   for (const Certificate& signer : known) {
     const bool signs_one = one.is_signed_by(signer);
     if (signs_one != other.is_signed_by(signer)) return IssuerMatch::OtherKey;
     if (signs_one) return IssuerMatch::Same;
   }
-  return has_ids ? IssuerMatch::Same : IssuerMatch::UnknownKey;
+  return has_ids || has_serials ? IssuerMatch::Same : IssuerMatch::UnknownKey;
 }
 
 /// Returns the best match between the issuers along the new chain and those of `wanted`, which is a
@@ -149,14 +153,18 @@ base::Error chain_lockout(const Certificates& before, const Certificates& after,
       std::ranges::none_of(next.names, was_covered))
     return base::Error(fmt::format("no longer names {}", fmt::join(old.names, " or ")));
   // The owner of a self-signed certificate has to update the clients for any replacement.
-  if (old.is_self_signed()) return {};
+  if (old.is_self_signed())
+    return after.size() > 1 && !next.is_self_signed() && signing_path(after).size() == 1
+               ? base::Error("is followed by no certificate of its issuer " + next.issuer)
+               : base::Error();
   const Certificate top = signing_path(before).back();
   const std::string& root = top.issuer;
   const IssuerMatch match = best_issuer_match({top}, before, after);
   if (match == IssuerMatch::Same) return {};
   if (next.is_self_signed()) return base::Error("is self-signed, but clients trust " + root);
   if (match == IssuerMatch::OtherKey)
-    return base::Error(fmt::format("has another root: its authority {} has another key", root));
+    return base::Error(
+        fmt::format("has another root: its authority {} has another key or serial number", root));
   if (match == IssuerMatch::UnknownKey)
     return base::Error(fmt::format(
         "may have another root: without key identifiers, the file must end with the certificate "
@@ -229,6 +237,7 @@ class CredentialPlanner {
     const GatewayAccess own = access_with(server, change_.installed.files, now_);
     const GatewayAccess shipped = access_with(server, change_.shipped.files, now_);
     if (own.chain.empty() || shipped.chain.empty() || own.chain == shipped.chain) return;
+    if (own.chain.front().is_self_signed() && !shipped.chain.front().is_self_signed()) return;
     const bool has_expired = gateways::chain_validity({}, shipped.chain).not_after < now_;
     const bool is_outdated = predates(shipped.chain.front(), own.chain.front()) &&
                              dates_decide(own.chain, shipped.chain);
@@ -321,7 +330,10 @@ class CredentialPlanner {
                                       ? gateways::certificates_in(key_text(other->second))
                                       : before.chain;
     if (const base::Error error = chain_lockout(expected, after.chain, change_.box.host))
-      lock_out(subject + " " + error.text(), "correct it");
+      lock_out(subject + " " + error.text(),
+               predates(next, expected.front())
+                   ? "correct it or copy the installed files to the project"
+                   : "correct it");
     if (before.chain.empty()) return;
     const Certificate& old = before.chain.front();
     list(fmt::format("retire the certificate for {} ({}){}", fmt::join(old.names, ", "),

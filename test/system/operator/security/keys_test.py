@@ -87,7 +87,7 @@ class Keys(Case):
     def test_a_recovered_directory_gets_a_gitignore_but_keeps_its_own(self):
         self.keys()
         ignored = self.grid.directory / "store.keys" / ".gitignore"
-        for options in (), ("--operator", "new"), ("--rotate", "a"):
+        for options in (), ("--operator", "new"), ("--rotate", "a"), ("--dir", "store.keys/"):
             ignored.unlink()
             self.keys(*options)
             self.assertEqual(ignored.read_text(), "*\n")
