@@ -114,6 +114,11 @@ void CatchUp::pace() {
     download->set_paused(store_.unwritten_bytes() > kUnwrittenChunksMax * Tuning().chunk_bytes);
 }
 
+void CatchUp::check_invariants() const {
+  if (const auto* log = std::get_if<FetchingLog>(&state_)) log->check_invariants();
+  if (const auto* snapshot = std::get_if<FetchingSnapshot>(&state_)) snapshot->check_invariants();
+}
+
 void CatchUp::drop_failed() {
   if (const auto* log = std::get_if<FetchingLog>(&state_); log && log->failed())
     state_.emplace<Idle>();

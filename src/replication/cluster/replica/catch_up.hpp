@@ -55,6 +55,7 @@ class CatchUp {
   void pace();
   void drop_failed();
   void cancel_snapshot();
+  void check_invariants() const;
 
   /// The store has been given all values of a snapshot that is to replace the state.
   void install() { state_.emplace<Installing>(); }

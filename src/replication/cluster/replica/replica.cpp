@@ -494,6 +494,7 @@ std::vector<std::string> Replica::take_proposals(Running& run) {
 bool Replica::turn() {
   write_snapshot(box_.settings.tuning.chunk_bytes);
   catch_up_.pace();
+  catch_up_.check_invariants();
   Running* run = durable();
   if (!run) return false;
   log_.fire_due_timers();

@@ -136,6 +136,21 @@ void Importer::retry() {
   downloaded_ = 0;
 }
 
+void Importer::check_invariants() const {
+  if (download_) {
+    download_->check_invariants();
+    base::check(!has_entries(), "an import either downloads or has entries");
+    base::check(downloaded_ == 0 || download_->move() != downloaded_,
+                "a move is downloaded again only after a retry");
+  }
+  if (!has_entries()) return;
+  base::check(next_ == 1 || (next_ > 1 && next_ < values_.size()),
+              "an import has pieces after its header until the last one is confirmed");
+  base::check(next_ == 1 || values_[next_ - 1].size() == 0, "confirmed pieces are released");
+  base::check(!taken_end_ || (next_ <= *taken_end_ && *taken_end_ <= values_.size()),
+              "a taken entry continues the confirmed ones");
+}
+
 void MoveRelay::forward(BoxNumber from, Fetch fetch) {
   const auto leader = leader_of(box_.up, group_);
   // A fetch is relayed at most once.

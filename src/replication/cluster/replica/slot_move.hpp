@@ -71,6 +71,7 @@ class Importer {
   /// Called every few seconds. Starts over if all entries were confirmed and the import has failed,
   /// or if an entry has waited in vain since the last call.
   void retry();
+  void check_invariants() const;
 
  private:
   std::optional<BoxNumber> source_of(const SlotMove& move) const;

@@ -80,6 +80,7 @@ void Term::check_invariants() const {
   base::check(!recent_.empty() && recent_.size() <= kCaughtUpTicks &&
                   recent_.back() <= applier_.position().next,
               "newcomers are compared with a recently applied slot");
+  importer_.check_invariants();
 }
 
 void Term::propose(std::string entry) {

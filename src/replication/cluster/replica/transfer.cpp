@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "core/base/check.hpp"
 #include "core/base/text_hash.hpp"
 
 namespace ovid::cluster {
@@ -55,8 +56,23 @@ std::optional<base::Rope> Download::receive(const Chunk& chunk) {
     return std::nullopt;
   }
   auto values = assembler_.add(chunk.bytes);
+  is_complete_ = values.has_value();
   if (values && received_ > 1) box_.count_state("state transferred in chunks");
   return values;
+}
+
+void Download::check_invariants() const {
+  using Priority = TransferBudget::Priority;
+  const bool is_log = fetch_.log_end > 0;
+  base::check(fetch_.index == 0 && (!is_log || fetch_.log_first < fetch_.log_end),
+              "a download begins at the first chunk, and asks for no empty range of slots");
+  base::check((ticket_.first == Priority::Move) == (fetch_.move > 0) &&
+                  (ticket_.first == Priority::Log) == is_log,
+              "a download is of one kind, and has its priority");
+  base::check(received_ > 0 || assembler_.empty(), "a download has only what it has received");
+  base::check(received_ > 0 || checksum_ == 0 || !box_.transfers.is_open(ticket_),
+              "a rejected chunk closes a download");
+  base::check(!is_complete_, "a download ends with its last chunk");
 }
 
 void Uploads::open(BoxNumber to, const Fetch& fetch, base::PieceStream values) {

@@ -38,6 +38,7 @@ class Assembler {
   /// The values, after the last chunk.
   std::optional<base::Rope> add(std::string_view chunk);
   base::Rope take_values() { return std::exchange(values_, {}); }
+  bool empty() const { return values_.empty() && partial_.empty(); }
 
  private:
   base::Rope values_;
@@ -52,6 +53,7 @@ class Download {
   Download(const Download&) = delete;
   Download& operator=(const Download&) = delete;
 
+  /// Returns the values after the last chunk. The owner must then destroy the download.
   std::optional<base::Rope> receive(const Chunk& chunk);
   /// Removes the values that have arrived so far, which receive() then leaves out.
   base::Rope take_values() { return assembler_.take_values(); }
@@ -60,6 +62,7 @@ class Download {
   Version move() const { return fetch_.move; }
   BoxNumber source() const { return from_; }
   const Fetch& request() const { return fetch_; }
+  void check_invariants() const;
 
  private:
   Context& box_;
@@ -69,6 +72,7 @@ class Download {
   std::uint64_t received_ = 0;
   std::uint64_t checksum_ = 0;
   Assembler assembler_;
+  bool is_complete_ = false;
 };
 
 inline std::string refusal_of(const Fetch& fetch) {
