@@ -459,7 +459,7 @@ def late(name):
         self.home.mkdir()
         self.deploy("kvs", "kubernetes")
         pod = objects_in(self.home / "out")["StatefulSet", "app-a"]["spec"]["template"]["spec"]
-        self.assertEqual(pod["containers"][0]["resources"]["requests"]["memory"], "2304Mi")
+        self.assertEqual(pod["containers"][0]["resources"]["requests"]["memory"], "2816Mi")
 
 
 if __name__ == "__main__":

@@ -207,10 +207,10 @@ std::string yaml_block(const std::string& text) {
   return block;
 }
 
-/// This follows the table in docs/operating/checklist.md.
+/// This follows the advice in docs/operating/checklist.md.
 std::uint64_t memory_mib_for(std::uint64_t stored_bytes) {
   constexpr std::uint64_t kEmptyBoxMib = 256;
-  return kEmptyBoxMib + 2 * (stored_bytes >> 20);
+  return kEmptyBoxMib + (stored_bytes >> 20) * 5 / 2;
 }
 
 /// A StatefulSet appends 11 characters to its name in a label of at most 63.

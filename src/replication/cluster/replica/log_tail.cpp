@@ -41,7 +41,8 @@ std::size_t LogTail::least_limit() {
   return plan.agent == kController ? limit : limit / shards_;
 }
 
-void LogTail::trim(std::size_t state_bytes) {
+void LogTail::trim(Sizes sizes) {
+  const auto [state_bytes, unsent_bytes] = sizes;
   const GroupPlan& plan = box_.latest.groups.at(group_);
   const std::size_t limit =
       has_peers(plan) ? std::max(least_limit(), state_bytes / kStateBytesPerLogByte) : 0;
@@ -55,7 +56,9 @@ void LogTail::trim(std::size_t state_bytes) {
     if (own && peer->applied < first_ && peer->follows && peer->epoch == own->epoch) continue;
     needed = std::min(needed, peer->applied);
   }
-  const std::size_t spare_bytes = state_bytes + Tuning().retained_bytes;
+  // A log that grows faster than a snapshot is sent would exceed the state's size in the end, too.
+  const std::size_t spare_bytes =
+      state_bytes - std::min(state_bytes, unsent_bytes) + Tuning().retained_bytes;
   const paxos::Slot last = first_ + kTrimmedSlotsMax;
   for (; first_ < last && bytes_ > limit + (first_ < needed ? 0 : spare_bytes); ++first_) {
     base::check(first_ < end(), "only applied slots are trimmed");

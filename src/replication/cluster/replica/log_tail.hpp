@@ -27,9 +27,13 @@ class LogTail {
   paxos::Slot first() const { return first_; }
   /// The first slot that is not applied.
   paxos::Slot end() const { return first_ + positions_.size() - 1; }
-  /// Drops slots beyond a limit that grows with the state. The limit is higher for those that a
-  /// running peer needs. A call drops a bounded number.
-  void trim(std::size_t state_bytes);
+  struct Sizes {
+    std::size_t state_bytes;
+    std::size_t unsent_bytes;  ///< What the replica's uploads still hold.
+  };
+  /// Drops slots beyond a limit that grows with the state. Those that a running peer needs share
+  /// the state's size once more with the uploads. A call drops a bounded number.
+  void trim(Sizes sizes);
 
   /// Compares with the latest reports of the peers whose state the same code has computed. Returns
   /// a box that has newly been found to differ.

@@ -260,7 +260,7 @@ void Replica::enter_epoch(Running& run) {
 void Replica::truncate(Running& run) {
   if (catch_up_.awaits_snapshot()) return;
   log_.forget_votes(run.position().next);
-  run.tail.trim(run.applier.state_bytes());
+  run.tail.trim({run.applier.state_bytes(), uploads_.unsent_bytes()});
   if (run.tail.first() > log_.learner().first()) log_.skip_to(run.tail.first());
 }
 

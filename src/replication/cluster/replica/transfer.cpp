@@ -13,7 +13,7 @@ constexpr std::size_t kValueOverheadBytes = 4;
 }  // namespace
 
 std::uint64_t Chunker::remaining(std::size_t bytes) const {
-  return done() ? 0 : (values_.bytes() + split_.size()) / bytes + 1;
+  return done() ? 0 : unsent_bytes() / bytes + 1;
 }
 
 std::string Chunker::next(std::size_t bytes) {
@@ -102,6 +102,12 @@ void Uploads::expire() {
   for (auto& each : uploads_)
     if (is_abandoned(each)) box_.garbage.append(each.second.chunker.take_rest());
   std::erase_if(uploads_, is_abandoned);
+}
+
+std::size_t Uploads::unsent_bytes() const {
+  std::size_t bytes = 0;
+  for (const auto& [key, upload] : uploads_) bytes += upload.chunker.unsent_bytes();
+  return bytes;
 }
 
 void Uploads::close_all() {

@@ -25,6 +25,7 @@ class Chunker {
   std::string next(std::size_t bytes);
   /// About how many more chunks of this size there are; 0 only if it is done.
   std::uint64_t remaining(std::size_t bytes) const;
+  std::size_t unsent_bytes() const { return values_.bytes() + split_.size(); }
   base::PieceStream take_rest() { return std::exchange(values_, {}); }
 
  private:
@@ -87,6 +88,8 @@ class Uploads {
   void serve(BoxNumber to, const Fetch& fetch);
   void expire();
   void close_all();
+  /// They stay in memory, even if the state has been overwritten meanwhile.
+  std::size_t unsent_bytes() const;
 
  private:
   struct Upload {

@@ -3,6 +3,7 @@
 #include "probe.hpp"
 #include <gtest/gtest.h>
 
+#include "replication/cluster/replica/message.hpp"
 #include "runtime/operator/health.hpp"
 
 namespace ovid::test {
@@ -146,6 +147,68 @@ TEST_F(ReturningReplica, LacksDataOnceItStopsFollowingTheLog) {
   write(5, 'n');
   grid.run(4000);
   contains(missing_data(), "log slots behind");
+}
+
+/// Box c has lost its disk, and has begun to fetch a store of 30 MB.
+class ReplacedReplica : public testing::Test {
+ protected:
+  static constexpr int kKeys = 150;
+  static constexpr std::size_t kValueBytes = 200'000;
+  static constexpr std::size_t kStateBytes = kKeys * kValueBytes;
+
+  ReplacedReplica() {
+    grid.run(1500);
+    overwrite(kKeys);
+    grid.wipe("c");
+    grid.edit = [this](char to, std::string& message) {
+      if (to == 'c' && message.starts_with("chunk")) fetched += message.size();
+    };
+    grid.start("c");
+    grid.until([&] { return fetched > kValueBytes; });
+  }
+
+  void overwrite(int keys) {
+    for (int i = 0; i < keys; ++i, ++written)
+      same(grid.call('a', "put k" + std::to_string(written % kKeys) + " " +
+                              std::string(kValueBytes, static_cast<char>('a' + written / kKeys))),
+           "ok");
+  }
+  /// The shorter log is that of the donor.
+  std::size_t log_bytes() {
+    const auto slots = [&](char box) {
+      return grid.status(box).applied - grid.status(box).retained;
+    };
+    return std::min(slots('a'), slots('b')) * kValueBytes;
+  }
+  bool has_caught_up() { return grid.status('c').applied + 50 > grid.status('a').applied; }
+
+  DefaultStoreGrid grid;
+  std::size_t fetched = 0;
+  int written = 0;
+};
+
+TEST_F(ReplacedReplica, CostsItsDonorNoThirdCopyAndCatchesUpUnderEndlessOverwrites) {
+  grid['c'].disk_hangs = true;
+  overwrite(kKeys);
+  ASSERT_LT(fetched, kStateBytes / 3);
+  EXPECT_LT(log_bytes(), fetched + kStateBytes * 2 / 3);
+  grid['c'].disk_hangs = false;
+  grid['c'].delay = std::chrono::milliseconds(600);  // Clients now write faster than it copies.
+  for (int rounds = 0; !has_caught_up(); ++rounds) {
+    ASSERT_LT(rounds, 10 * kKeys);
+    overwrite(1);
+  }
+  EXPECT_GT(fetched, 2 * kStateBytes);
+}
+
+TEST_F(ReplacedReplica, FetchesOneSnapshotIfClientsWriteMoreSlowlyThanThat) {
+  const int before = written;
+  const auto overwritten = [&] { return static_cast<std::size_t>(written - before) * kValueBytes; };
+  grid['c'].delay = std::chrono::milliseconds(200);
+  while (fetched < kStateBytes) overwritten() < fetched * 3 / 4 ? overwrite(1) : grid.run(10);
+  grid.until([&] { return has_caught_up(); });
+  EXPECT_GT(overwritten(), kStateBytes / 2);
+  EXPECT_LT(fetched, kStateBytes + overwritten() + kStateBytes / 10);
 }
 
 TEST(OutvotedReplica, TrimsItsLogWhileDistantDonorsRefuseTheirSnapshots) {
