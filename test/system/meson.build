@@ -52,8 +52,8 @@ rows = [
 
   ['operator/cli', ['address', 'feed', 'help', 'library_update', 'projects', 'recording',
     'reference', 'terminal'], plain, regular + {'depends': [ovid, ovid_bench]}],
-  ['operator/security', ['diagnosis', 'keys', 'mesh', 'names', 'passwords', 'roles', 'rotation'],
-    plain, regular],
+  ['operator/security', ['diagnosis', 'keys', 'mesh', 'names', 'passwords', 'replacement', 'roles',
+    'rotation'], plain, regular],
   ['operator/service', ['shutdown', 'troubleshooting'], plain, regular + quick],
   ['operator/service', ['apply', 'backup', 'data_directory', 'growing', 'lifecycle', 'placement'],
     plain, regular],

@@ -46,30 +46,35 @@ void settle(OperatorSession& session, const OnSurvey& done) {
   });
 }
 
+/// Why the controller cannot take a step; empty if it can.
+std::string controller_outage(const Survey& survey) {
+  const std::string outage = survey.health().group_outage(survey.layout.controller());
+  return outage.empty() ? outage : outage + survey.disconnection();
+}
+
 /// Repeats `submit` until a survey is `accepted`.
 void submit_until(OperatorSession& session, const SubmitChange& submit,
                   const std::function<bool(const Survey&)>& accepted, const OnLayout& done) {
   const auto retries = std::make_shared<RetryBudget>(session.transport(), kControllerTimeout);
   const auto has_failed = std::make_shared<bool>(false);  // the last attempt
-  session.poll([retries, has_failed, submit, accepted, done](const Survey& survey,
-                                                             const Again& again) {
-    const std::string outage =
-        survey.obstacle().empty() ? survey.health().group_outage(survey.layout.controller()) : "";
-    const OnAttempt retry = [retries, has_failed, again, outage](const std::string& failure) {
-      const std::string& error = failure.empty() ? outage : failure;
-      // A long upload may succeed after the limit. The next survey shows whether it was
-      // accepted.
-      if (std::exchange(*has_failed, !failure.empty()) && failure.empty()) return again();
-      retries->failed("the request is not confirmed yet and may still take effect" +
-                      (error.empty() ? "" : ": " + error));
-      again();
-    };
-    if (const std::string error = survey.obstacle(); !error.empty()) return retry(error);
-    if (accepted(survey)) return done(survey.layout);
-    if (const auto box = survey.health().coordinator())
-      return submit(survey, survey.layout.box_name(*box), retry);
-    retry(outage);
-  });
+  session.poll(
+      [retries, has_failed, submit, accepted, done](const Survey& survey, const Again& again) {
+        const std::string outage = survey.obstacle().empty() ? controller_outage(survey) : "";
+        const OnAttempt retry = [retries, has_failed, again, outage](const std::string& failure) {
+          const std::string& error = failure.empty() ? outage : failure;
+          // A long upload may succeed after the limit. The next survey shows whether it was
+          // accepted.
+          if (std::exchange(*has_failed, !failure.empty()) && failure.empty()) return again();
+          retries->failed("the request is not confirmed yet and may still take effect" +
+                          (error.empty() ? "" : ": " + error));
+          again();
+        };
+        if (const std::string error = survey.obstacle(); !error.empty()) return retry(error);
+        if (accepted(survey)) return done(survey.layout);
+        if (const auto box = survey.health().coordinator())
+          return submit(survey, survey.layout.box_name(*box), retry);
+        retry(outage);
+      });
 }
 
 template <typename Sent>
@@ -90,12 +95,13 @@ struct Following {
   base::Time step_began{};
 
   void show(Transport& transport, const Survey& survey) {
-    const std::string outage = survey.health().group_outage(survey.layout.controller());
+    const std::string outage = controller_outage(survey);
     std::string line = cluster::progress_of(survey.layout, survey.reports);
     if (std::exchange(step, line) != line) step_began = transport.now();
-    if (transport.now() >= step_began + kStallNotice && !survey.layout.aborted &&
-        line.find("--abort") == std::string::npos)
+    const bool is_stalled = transport.now() >= step_began + kStallNotice;
+    if (is_stalled && !survey.layout.aborted && line.find("--abort") == std::string::npos)
       line += "; `ovid apply --abort` ends the change";
+    if (is_stalled) line += survey.disconnection();
     transport.show(outage.empty() ? line : outage);
   }
 };
@@ -171,8 +177,7 @@ ApplyStart start_of_apply(const Survey& survey, const cluster::Spec& target) {
 rpc::Errors apply_objections(const Survey& survey, const cluster::Change& change,
                              bool delete_data) {
   rpc::Errors found = cluster::objections(survey.layout, change, survey.reports, delete_data);
-  if (found.empty() && !survey.health().coordinator())
-    found.push_back(survey.health().group_outage(survey.layout.controller()));
+  if (found.empty() && !survey.health().coordinator()) found.push_back(controller_outage(survey));
   if (found.empty() && survey.health().has_lost_controller())
     return cluster::rebuild_objections(survey.layout, survey.reports);
   return found;

@@ -14,6 +14,9 @@ constexpr std::chrono::milliseconds kDiscoveryPausePerBox{50};
 constexpr std::size_t kDiscoverySample = 4;
 /// Long enough for the last layout to reach a removed box, or to leave it.
 constexpr std::chrono::seconds kDepartureDelay{2};
+constexpr const char* kNewKeyRemedy =
+    "if `ovid apply` lacks a majority, give all boxes the new file, and run one that has kept its "
+    "key with --trust-local-keys";
 
 }  // namespace
 
@@ -102,8 +105,8 @@ void Discovery::finish_round() {
     rejected_by_ = peers_.at(round_.rejected_by);
     enter(State::Rejected,
           fmt::format("box {} rejects the key of box {}; if the box was removed, stop it; if its "
-                      "key is new, run `ovid apply`",
-                      round_.rejected_by, self_.box));
+                      "key is new, run `ovid apply`; {}",
+                      round_.rejected_by, self_.box, kNewKeyRemedy));
     return;
   }
   if (round_.found_grid) return;
@@ -112,8 +115,8 @@ void Discovery::finish_round() {
   if (is_rejected && state_ != State::Excluded)
     enter(State::Excluded,
           fmt::format("waiting to be admitted: box {} rejects the key of box {}; add it with "
-                      "`ovid apply`, or restart it with the current file and key",
-                      round_.rejected_by, self_.box));
+                      "`ovid apply`, or restart it with the current file and key; {}",
+                      round_.rejected_by, self_.box, kNewKeyRemedy));
   else if (!is_rejected && state_ != State::Connecting)
     enter(State::Connecting);
 }

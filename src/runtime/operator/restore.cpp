@@ -97,7 +97,8 @@ class RestoreRun : public std::enable_shared_from_this<RestoreRun> {
         request_(request_for(order_, session.new_token())) {}
 
   void start(const Survey& survey) {
-    if (const std::string why = early_refusal(survey, order_); !why.empty()) refuse_on({why});
+    if (const std::string why = early_refusal(survey, order_); !why.empty())
+      refuse_on({why + survey.disconnection()});
     for (const RestoredAgent& each : order_.agents) bytes_ += each.bytes;
     counts_age_ = counts_age_of_images(survey);
     before_ = survey.layout;
@@ -149,6 +150,7 @@ class RestoreRun : public std::enable_shared_from_this<RestoreRun> {
 
   void submit(const Survey& survey, const std::string& box, const OnAttempt& done) {
     coordinator_ = box;
+    disconnection_ = survey.disconnection();
     request_.seen = survey.layout.version;
     const auto shards = planned_shards(survey, order_, unreachable_boxes(survey));
     if (spreads()) {
@@ -272,7 +274,8 @@ class RestoreRun : public std::enable_shared_from_this<RestoreRun> {
                  });
   }
 
-  void refuse(const rpc::Errors& objections) {
+  void refuse(rpc::Errors objections) {
+    objections.back() += disconnection_;
     discard([objections] { refuse_on(objections); });
   }
 
@@ -318,6 +321,7 @@ class RestoreRun : public std::enable_shared_from_this<RestoreRun> {
   bool counts_age_ = false;
   bool has_requested_ = false;
   std::string coordinator_;
+  std::string disconnection_;                 // As of the last survey.
   std::map<std::string, Upload> uploads_;     // by founder
   std::set<std::string> supplied_;            // The boxes that have had a complete upload.
   std::map<std::string, bool> is_reachable_;  // It stays true once the box has replied.

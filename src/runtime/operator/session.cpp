@@ -65,6 +65,29 @@ std::string Survey::obstacle() const {
   return health().founding_obstacle();
 }
 
+std::vector<std::string> Survey::unconnected_peers(const std::string& box) const {
+  std::vector<std::string> peers;
+  for (const auto& [peer, number] : layout.spec.boxes)
+    if (peer != box && replies.contains(peer) && !replies.at(box).reports.contains(number))
+      peers.push_back(peer);
+  return peers;
+}
+
+/// Names one box, if possible one that knows the cause.
+std::string Survey::disconnection() const {
+  std::string unexplained;
+  for (const auto& [box, reply] : replies) {
+    const std::vector<std::string> peers = unconnected_peers(box);
+    if (peers.empty() || !layout.spec.boxes.contains(box)) continue;
+    const std::string text =
+        fmt::format("; box {} is not connected to {}", box, fmt::join(peers, ", "));
+    if (!reply.problems.empty())
+      return fmt::format("{}: {}", text, fmt::join(reply.problems, "; "));
+    if (unexplained.empty()) unexplained = text + "; see `ovid doctor`";
+  }
+  return unexplained;
+}
+
 rpc::Errors Survey::collect(rpc::Errors rpc::Status::Reply::*field) const {
   rpc::Errors lines;
   for (const auto& [box, reply] : replies)

@@ -51,6 +51,11 @@ struct Survey {
   GridHealth health() const { return {layout, reports}; }
   /// Why there is no layout; empty if there is one.
   std::string obstacle() const;
+  /// The members that have replied, but have no session with this box, which has replied too.
+  std::vector<std::string> unconnected_peers(const std::string& box) const;
+  /// If running boxes are not connected, a clause that says so. It begins with a semicolon, and
+  /// follows the reason for a wait or a refusal.
+  std::string disconnection() const;
   /// The problems or the warnings of all members, each with the name of its box.
   rpc::Errors collect(rpc::Errors rpc::Status::Reply::*field) const;
 };

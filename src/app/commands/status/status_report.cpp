@@ -110,10 +110,7 @@ StatusJson box_status(const Survey& survey, const net::Member& box, StatusProble
   if (found != survey.replies.end()) {
     const rpc::Status::Reply& reply = found->second;
     add_own_problems(box.name, reply, problems);
-    std::vector<std::string> unconnected;
-    for (const auto& [peer, number] : survey.layout.spec.boxes)
-      if (survey.replies.contains(peer) && !reply.reports.contains(number))
-        unconnected.push_back(peer);
+    const std::vector<std::string> unconnected = survey.unconnected_peers(box.name);
     if (reply.layout.grid == 0 && survey.layout.grid != 0)
       report("has not joined the grid yet", "Wait. If it lasts, run `ovid doctor`.");
     else if (reply.layout.grid != survey.layout.grid)

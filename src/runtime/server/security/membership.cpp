@@ -49,10 +49,16 @@ std::string file_fingerprint(const config::Configuration& service) {
   return fmt::format("{:016x}", hash);
 }
 
+KeySet box_keys_of(const config::Configuration& service) {
+  KeySet keys;
+  for (const config::Box& box : service.boxes) keys.insert(box.keys.begin(), box.keys.end());
+  return keys;
+}
+
 net::Membership membership_of(const config::Configuration& local,
                               const std::vector<config::Configuration>& applied,
                               const std::map<std::string, std::uint16_t>& numbers,
-                              bool trust_local_keys) {
+                              bool trust_local_keys, const KeySet& endorsed) {
   net::Membership membership{
       .release = ovid_version(),
       .fingerprint = file_fingerprint(applied.empty() ? local : applied.back())};
@@ -64,7 +70,8 @@ net::Membership membership_of(const config::Configuration& local,
       net::Member& member = boxes[box.name];
       member.name = box.name;
       member.address = {box.host, box.port};
-      if (with_keys) merge_keys(member.keys, box.keys);
+      for (const std::string& key : box.keys)
+        if (with_keys || endorsed.contains(key)) merge_keys(member.keys, {key});
     }
   };
   for (const config::Configuration& file : applied) take(file, uses_keys(file));

@@ -17,8 +17,8 @@ MemberDiscovery::~MemberDiscovery() {
   loop_.remove(*this);
 }
 
-void MemberDiscovery::ask(const std::string& service, const net::Member& box) try {
-  client_.send(box, rpc::encode({service, box.name, rpc::Join{}}), Discovery::kTimeout);
+void MemberDiscovery::ask(const net::Member& box, std::string request, net::Topic topic) try {
+  client_.send(box, std::move(request), Discovery::kTimeout, topic);
 } catch (const base::CannotStart& error) {
   warn(loop_, error);  // The client keeps the request, which times out.
 }

@@ -1,7 +1,7 @@
 #pragma once
 
 // The connections on which a box asks others for the members of their grid
-// (runtime/operator/discovery.hpp).
+// (runtime/operator/discovery.hpp), or for their keys (key_endorsements.hpp).
 
 #include <functional>
 #include <optional>
@@ -24,7 +24,8 @@ class MemberDiscovery final : private net::Source {
   ~MemberDiscovery() override;
 
   /// Exactly one reply follows. If no descriptor is left for the connection, it is an error.
-  void ask(const std::string& service, const net::Member& box);
+  void ask(const net::Member& box, std::string request, net::Topic topic = net::Topic::Command);
+  void close_idle_connections() { client_.close_idle_connections(); }
   /// Logs why a box cannot be asked. The constructor throws such an error, too.
   static void warn(net::Loop& loop, const base::CannotStart& error);
 

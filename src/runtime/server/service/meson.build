@@ -5,6 +5,7 @@ server_service_files = files(
   'gateway_settings.cpp',
   'grid_client.cpp',
   'group_figures.cpp',
+  'key_endorsements.cpp',
   'member_discovery.cpp',
   'probe_socket.cpp',
   'readiness.cpp',

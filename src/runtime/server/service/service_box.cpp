@@ -172,9 +172,13 @@ ServiceBox::ServiceBox(const Parts& parts)
                                                  gateways_.http_replies()};
                       },
                   .retired_directory = [this] { return retired_box_directory(parts_.options); }}),
+      endorsements_({parts.loop, parts.context, parts.options.mesh.key,
+                     std::bind_front(&ServiceBox::accept_endorsements, this)},
+                    parts.options.box.trust_local_keys ? box_keys_of(local_) : KeySet()),
       discovery_({local_.name, name_, parts.options.mesh.self.value}, parts.known, parts.supervisor,
                  *this) {
   applied_ = parse_applied(parts_.known.members.files);
+  endorsements_.follow(applied_);
   discovery_.start();
   // A member starts without its gateway, because the grid may need its vote to correct the file.
   if (!gateway_errors_.empty() && parts_.known.members.grid == 0) {
@@ -245,6 +249,7 @@ void ServiceBox::flush(base::Time now) {
   code_.follow(parts_.supervisor.layout().spec, name_);
   discovery_.tick();
   if (!discovery_.is_asking()) inquiries_.reset();
+  seek_endorsements();
   update_gateways();
   for (const std::string& warning : gateways_.certificate_warnings())
     parts_.loop.authenticator().warn(warning);
@@ -311,12 +316,14 @@ void ServiceBox::ask(const std::string& box) {
   const config::Box* listed = box_named(local_, box);
   if (peer == peers_.end() && !listed)
     return discovery_.hear({.box = box, .error = "no readable file has its address"});
-  inquiries_->ask(local_.name, peer != peers_.end() ? peer->second : member_of(*listed));
+  inquiries_->ask(peer != peers_.end() ? peer->second : member_of(*listed),
+                  rpc::encode({local_.name, box, rpc::Join{}}));
 }
 
 void ServiceBox::reload() {
   reload_local_file();
   applied_ = parse_applied(parts_.known.members.files);
+  endorsements_.follow(applied_);
 }
 
 /// So that addresses which were edited in place take effect when the file is applied.
@@ -346,8 +353,8 @@ void ServiceBox::log(const std::string& text) {
 
 void ServiceBox::update_peers() {
   const std::map<std::string, cluster::BoxNumber>& numbers = discovery_.peers();
-  net::Membership membership =
-      membership_of(local_, applied_, numbers, parts_.options.box.trust_local_keys);
+  net::Membership membership = membership_of(
+      local_, applied_, numbers, parts_.options.box.trust_local_keys, endorsements_.received());
   for (const auto& [id, peer] : peers_)
     if (discovery_.departing().contains(peer.name)) membership.members.emplace(id, peer);
   peers_ = membership.members;
@@ -356,6 +363,39 @@ void ServiceBox::update_peers() {
   parts_.stream.set_names(names);
   parts_.log.set_names(names);
   parts_.loop.set_membership(std::move(membership));
+}
+
+/// Asks the connected peers as long as this box might be rejecting the new key of another one.
+void ServiceBox::seek_endorsements() {
+  std::vector<net::Member> connected;
+  bool is_needed = false;
+  for (const auto& [id, peer] : peers_) {
+    if (peer.name == name_) continue;
+    if (parts_.supervisor.reports().contains(id.value)) {
+      connected.push_back(peer);
+    } else if (const config::Box* listed = box_named(local_, peer.name)) {
+      for (const std::string& key : listed->keys)
+        is_needed |= std::ranges::count(peer.keys, key) == 0;
+    }
+  }
+  if (!is_needed) connected.clear();
+  endorsements_.ask_one_of(connected);
+}
+
+void ServiceBox::accept_endorsements(const std::string& box) {
+  if (state() == State::Removed) return;
+  const auto before = peers_;
+  update_peers();
+  if (peers_ != before)
+    log(fmt::format("accepting new keys of boxes, because box {} trusts its local keys", box));
+}
+
+bool ServiceBox::has_unapplied_key() const {
+  const std::optional<net::KeyPair>& own = parts_.options.mesh.key;
+  return own && std::ranges::any_of(applied_, uses_keys) &&
+         std::ranges::none_of(applied_, [&own](const config::Configuration& file) {
+           return box_keys_of(file).contains(own->public_key);
+         });
 }
 
 void ServiceBox::update_gateways() {
@@ -401,8 +441,13 @@ OperatorServer::Condition ServiceBox::condition() const {
   for (std::string& each : code_.warnings()) warnings.push_back(std::move(each));
   std::map<std::string, std::string> workers;
   parts_.workers.report(led_types, problems, warnings, workers);
-  return {problems, warnings, gateways_.all_open() && problems.size() == gateway_errors_.size(),
-          true,     workers,  gateways_.unusable()};
+  const bool serves = gateways_.all_open() && problems.size() == gateway_errors_.size();
+  if (has_unapplied_key())
+    (parts_.supervisor.reports().size() < peers_.size() ? problems : warnings)
+        .emplace_back(
+            "its key is not applied; run `ovid apply`, or if that lacks a majority, give all boxes "
+            "the new file, and run one that has kept its key with --trust-local-keys");
+  return {problems, warnings, serves, true, workers, gateways_.unusable()};
 }
 
 }  // namespace ovid::app

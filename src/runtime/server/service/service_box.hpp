@@ -20,6 +20,7 @@
 #include "runtime/server/options/node_options.hpp"
 #include "runtime/server/service/call_meters.hpp"
 #include "runtime/server/service/gateway_settings.hpp"
+#include "runtime/server/service/key_endorsements.hpp"
 #include "runtime/server/service/member_discovery.hpp"
 #include "runtime/server/service/probe_socket.hpp"
 #include "runtime/server/service/readiness.hpp"
@@ -100,6 +101,9 @@ class ServiceBox final : private net::Source, private Discovery::Host, private S
   void follow_layout();
   void reload_local_file();
   void update_peers();
+  void seek_endorsements();
+  void accept_endorsements(const std::string& box);
+  bool has_unapplied_key() const;
   void update_gateways();
   OperatorServer::Condition condition() const;
 
@@ -121,6 +125,7 @@ class ServiceBox final : private net::Source, private Discovery::Host, private S
   workers::CodeMonitor code_;
   gateways::Gateways gateways_;
   OperatorServer operators_;
+  KeyEndorsements endorsements_;
   Discovery discovery_;
   std::optional<MemberDiscovery> inquiries_;
   std::optional<ProbeSocket> probe_socket_;
