@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "platform/disk/reserve_file.hpp"
 #include "platform/disk/writer.hpp"
 
 namespace ovid::disk {
@@ -60,6 +61,7 @@ store::Log DurableLog::open(const store::Identity& identity, std::uint64_t salt,
   if (const auto* refusal = std::get_if<store::Refusal>(&opened)) refuse(folder_, *refusal);
   auto& [contents, plan, log] = std::get<store::Opened>(opened);
   if (inspect) inspect(contents);
+  remove_reserve(folder_);
   Writer(folder_).carry_out(plan);
   recovered_ = std::move(contents);
   return std::move(log);

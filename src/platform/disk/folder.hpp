@@ -1,8 +1,8 @@
 #pragma once
 // The folder with the files of one node's store, and the lock that keeps other processes out.
-// Every failed call of the system is a std::system_error whose text names the file. Nothing is ever
-// tried again: after a failed write or sync, nobody knows what is on the disk (A. Rebello et al.,
-// "Can Applications Recover from fsync Failures?", ATC'20).
+// Every failed call of the system is a std::system_error whose text names the file. Only a write
+// that lacks space is tried again: after any other failed write or sync, nobody knows what is on
+// the disk (A. Rebello et al., "Can Applications Recover from fsync Failures?", ATC'20).
 
 #include <cstddef>
 #include <ctime>

@@ -5,6 +5,7 @@ platform_disk_files = files(
   'mapped_store.cpp',
   'mapped_write.cpp',
   'recordings.cpp',
+  'reserve_file.cpp',
   'tape.cpp',
   'worker.cpp',
   'writer.cpp',

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <string>
 #include <string_view>
+#include <thread>
 #include <utility>
 #include <variant>
 
@@ -13,8 +15,16 @@
 
 #include "core/store/mark.hpp"
 #include "platform/disk/open_file.hpp"
+#include "platform/disk/reserve_file.hpp"
 
 namespace ovid::disk {
+namespace {
+
+/// The compactions of other boxes can fill a shared disk for a moment.
+constexpr int kFullDiskRetries = 100;
+constexpr std::chrono::milliseconds kFullDiskPause{10};
+
+}  // namespace
 
 void Writer::carry_out(const store::Plan& plan) {
   for (const store::Step& step : plan)
@@ -43,9 +53,15 @@ void Writer::perform(const store::CreateFile& step) {
 void Writer::perform(const store::WriteBytes& step) {
   const int file = use(step.name, step);
   std::uint64_t at = step.offset;
+  int retries_left = kFullDiskRetries;
   const auto write = [&](std::string_view bytes) {
     while (!bytes.empty()) {
       const ssize_t written = pwrite(file, bytes.data(), bytes.size(), static_cast<off_t>(at));
+      // A write that lacks space has changed nothing, so it may be repeated, unlike a sync.
+      if (written < 0 && (errno == ENOSPC || errno == EDQUOT) && retries_left-- > 0) {
+        if (!remove_reserve(folder_)) std::this_thread::sleep_for(kFullDiskPause);
+        continue;
+      }
       if (written <= 0) fail(step);
       bytes.remove_prefix(static_cast<std::size_t>(written));
       at += static_cast<std::uint64_t>(written);
