@@ -62,7 +62,7 @@ rows = [
   ['operator/service', ['disks', 'doctor', 'edits', 'pipes', 'replicas', 'service_file',
     'service_monitor', 'startup'], plain, holding],
   ['operator/service', ['catch_up'], plain, holding + nightly],
-  ['operator/service', ['damage'], plain, regular],
+  ['operator/service', ['damage', 'shared_disk'], plain, regular],
   ['operator/service', ['wrong_date'], plain, regular + {'depends': [ovid, wrong_date],
     'env': ovid_env + {'OVID_WRONG_DATE': wrong_date.full_path()}}],
   ['operator/service', ['backup long'], plain,

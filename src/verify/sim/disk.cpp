@@ -11,8 +11,6 @@
 namespace ovid::sim {
 namespace {
 
-/// So small that a simulated node fills many segments.
-constexpr store::Settings kSettings{.segment_bytes = 2048, .ahead_bytes = 512};
 constexpr std::size_t kSectorBytes = 512;
 /// Removals need no sync, so a slow disk does not prolong them.
 constexpr base::Duration kRemovalTime = std::chrono::microseconds(100);
@@ -45,7 +43,7 @@ std::optional<std::string> Disk::open() {
   for (const store::File& file : files) files_.emplace_back(file.name, file.bytes);
   const bool may_be_refused = damaged_ || tampered_;
   if (std::exchange(damaged_, false)) damage(files_);
-  auto opened = store::open(identity_, views_of(files_), kSettings, random_.next());
+  auto opened = store::open(identity_, views_of(files_), settings_, random_.next());
   if (auto* const refusal = std::get_if<store::Refusal>(&opened)) {
     base::check(may_be_refused, "a store that nothing has damaged opens after any crash");
     forget_process();
@@ -114,7 +112,7 @@ void Disk::exchange_with_copy() {
 /// The log of a node that has kept nothing yet is made when it is needed.
 store::GroupCommit& Disk::commit() {
   if (!commit_) {
-    auto opened = store::open(identity_, {}, kSettings, random_.next());
+    auto opened = store::open(identity_, {}, settings_, random_.next());
     auto& fresh = std::get<store::Opened>(opened);
     tampered_ = false;
     making_ = std::move(fresh.plan);

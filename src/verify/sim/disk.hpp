@@ -35,6 +35,12 @@ class Disk final : public node::Store {
   Disk(const Agenda& agenda, SeededRandom& random, base::NodeId node = {})
       : agenda_(agenda), random_(random), identity_{"", 0, node.value, ""} {}
 
+  /// Puts the store on a volume, with the sizes of a real node's files. Call it before open().
+  void mount(Volume& volume) {
+    folder_.mount(volume);
+    settings_ = {};
+  }
+
   /// A process starts. Why it cannot, if the store is damaged or the disk fails.
   std::optional<std::string> open();
 
@@ -112,6 +118,8 @@ class Disk final : public node::Store {
   const Agenda& agenda_;
   SeededRandom& random_;
   const store::Identity identity_;
+  // So small that a simulated node fills many segments.
+  store::Settings settings_{.segment_bytes = 2048, .ahead_bytes = 512};
   SyncTime time_;
   base::Duration least_{};
   Folder folder_{512};

@@ -1,6 +1,7 @@
 #include "verify/sim/folder.hpp"
 
 #include <algorithm>
+#include <limits>
 
 #include "core/base/check.hpp"
 #include "core/base/match.hpp"
@@ -32,6 +33,26 @@ void copy_range(const std::string& from, std::string& to, std::size_t begin, std
 }
 
 }  // namespace
+
+std::uint64_t Volume::used_bytes() const {
+  std::uint64_t bytes = 0;
+  for (const Folder* folder : folders)
+    for (const store::File& file : folder->files()) bytes += file.bytes.size();
+  return bytes;
+}
+
+std::uint64_t Volume::free_bytes() const {
+  return capacity - std::min(capacity, used_bytes());
+}
+
+void Folder::mount(Volume& volume) {
+  volume_ = &volume;
+  volume.folders.push_back(this);
+}
+
+std::uint64_t Folder::free_bytes() const {
+  return volume_ ? volume_->free_bytes() : std::numeric_limits<std::uint64_t>::max();
+}
 
 std::optional<std::string_view> Folder::carry_out(const store::Step& step, SeededRandom& random) {
   const auto failed = [](bool good, std::string_view why) {
@@ -100,6 +121,7 @@ Folder Folder::copy() const {
 void Folder::exchange_files(Folder& other) {
   std::swap(*this, other);
   std::swap(fault_, other.fault_);
+  std::swap(volume_, other.volume_);
 }
 
 void Folder::sync_all() {
@@ -125,8 +147,8 @@ bool Folder::write(const store::WriteBytes& write) {
   Contents& file = *names_.at(write.name);
   base::check(write.offset <= file.readable.size(), "no write leaves a hole");
   const std::size_t wanted = write.offset + write.bytes.size() + write.zeros;
-  const std::size_t end =
-      fault_ == DiskFault::Full ? std::min(wanted, file.readable.size()) : wanted;
+  const std::size_t room = fault_ == DiskFault::Full ? 0 : std::min(free_bytes(), wanted);
+  const std::size_t end = std::min(wanted, file.readable.size() + room);
   if (file.readable.size() < end) file.readable.resize(end);
   const std::size_t bytes = std::min(write.bytes.size(), end - write.offset);
   const auto begin = file.readable.begin() + static_cast<std::ptrdiff_t>(write.offset);

@@ -26,6 +26,17 @@ enum class DiskFault {
   Error,  ///< writes are accepted, and syncs fail
 };
 
+class Folder;
+
+/// A file system of finite size. It outlives the folders that share it, and they do not move.
+struct Volume {
+  std::uint64_t capacity = 0;  ///< Another program takes space by lowering it.
+  std::vector<const Folder*> folders{};
+
+  std::uint64_t used_bytes() const;
+  std::uint64_t free_bytes() const;
+};
+
 /// Outlives the processes that write to it. What a process has written can be read at once, also by
 /// the next process; it is on the disk only after a sync.
 class Folder {
@@ -34,6 +45,9 @@ class Folder {
   explicit Folder(std::size_t sector_bytes) : sector_bytes_(sector_bytes) {}
 
   void set_fault(DiskFault fault) { fault_ = fault; }
+  /// From now on, a write ends where the volume is full.
+  void mount(Volume& volume);
+  std::uint64_t free_bytes() const;
   /// Why the step has failed, if it has: the text that the operating system would give. After a
   /// failed sync, any part of what it should have written is on the disk; any part of the rest can
   /// still be read, until the machine crashes, and no later sync will write it.
@@ -49,7 +63,7 @@ class Folder {
 
   /// What a process can read now, as durable files that share nothing with these.
   Folder copy() const;
-  /// Each folder keeps its fault.
+  /// Each folder keeps its fault and its volume.
   void exchange_files(Folder& other);
   void sync_all();
   /// The file loses everything from this offset on, durably.
@@ -82,6 +96,7 @@ class Folder {
 
   std::size_t sector_bytes_;
   DiskFault fault_ = DiskFault::None;
+  const Volume* volume_ = nullptr;  // Null for unlimited space.
   Names names_;
   Names names_on_disk_;
   std::vector<NameChange> unsynced_names_;

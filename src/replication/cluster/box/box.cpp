@@ -24,14 +24,14 @@ constexpr int kQuietTicks = 5;
 
 }  // namespace
 
-Box::Box(Settings given, ReadFreeSpace free_space)
+Box::Box(Settings given, DiskSpace space)
     : Context(std::move(given)),
       fingerprint_(fingerprint_of(settings.spec)),
       peers_(*this, up_,
              [this](BoxNumber to, std::string_view text) {
                effects_->send(agent::Address{{to}, place_}, text);
              }),
-      purger_(*this, replicas_, router_, std::move(free_space)) {
+      room_(*this, std::move(space)) {
   latest_.spec = settings.spec;
 }
 
@@ -284,6 +284,7 @@ void Box::end_turn() {
   }
   if (now() >= tick_at_) tick();
   purger_.work();
+  purger_.check_invariants();
   turn_cost = {};
   bool has_work = true;
   for (int round = 0; has_work && round < kRoundsPerTurn && turn_cost < kStepsCostMax; ++round)
@@ -406,6 +407,7 @@ void Box::tick() {
   transfers.expire(now());
   parked.expire(now());
   watch_disk();
+  room_.tick();
   purger_.tick();
   read_peer_clocks();
   for (auto& [group, replica] : replicas_.all()) replica.tick();

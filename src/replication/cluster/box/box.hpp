@@ -27,7 +27,7 @@ namespace ovid::cluster {
 
 class Box final : public Supervisor, private Context {
  public:
-  Box(Settings given, ReadFreeSpace free_space);
+  Box(Settings given, DiskSpace space);
 
   void step(const agent::Event& event, agent::Effects& effects) override;
   void attach(agent::Platform& node) override { platform = &node; }
@@ -96,10 +96,11 @@ class Box final : public Supervisor, private Context {
   agent::AgentId place_;
   const std::uint64_t fingerprint_;
   Peers peers_;
-  Replicas replicas_{*this};
+  SnapshotRoom room_;
+  Replicas replicas_{*this, room_};
   Router router_{*this};
   Relays relays_{*this, replicas_, router_};
-  Purger purger_;
+  Purger purger_{*this, replicas_, router_, room_};
   DiskMonitor disk_;
   std::optional<Generations> generations_;
   std::deque<std::variant<std::string, Message>> local_;  // messages to this box

@@ -13,8 +13,10 @@ namespace ovid::cluster {
 namespace {
 
 constexpr std::size_t kPurgeRequestsMax = 64;
-/// A compaction copies a segment before it removes it, and the journals grow meanwhile.
-constexpr std::uint64_t kPurgeReserveBytes = std::uint64_t{24} << 20;
+/// The free space of a disk stands still while a box compacts it. A purge waits this long for a
+/// change, and a second more for each so many bytes of its own box.
+constexpr base::Duration kRoomPatienceMin = std::chrono::seconds(10);
+constexpr std::uint64_t kCompactedBytesPerSecond = std::uint64_t{16} << 20;
 /// A purge then goes on, so that one missing box does not keep all deleted data on this disk.
 constexpr base::Duration kPurgeSettleTimeout = std::chrono::seconds(10);
 
@@ -56,18 +58,43 @@ void Purger::tick() {
   const bool is_requested = !requests_.empty() && requests_.back().round > round_;
   if (state_ == State::Idle && (is_requested || box_.now() >= *due_at_)) begin(is_requested);
   if (state_ == State::Settling) settle();
+  if (state_ == State::Idle) reclaim();
 }
 
 void Purger::work() {
   if (box_.stopping) return;
-  if (state_ == State::Snapshotting) take_snapshots();
-  if (state_ == State::Compacting) compact();
+  if (state_ == State::Snapshotting) await_snapshot();
+  if (state_ == State::Choosing) choose();
+  if (state_ == State::Compacting || state_ == State::Reclaiming) compact();
+}
+
+void Purger::check_invariants() const {
+  const bool has_ended = state_ == State::Idle || state_ == State::Reclaiming;
+  base::check(!has_ended || goals_.empty(), "a purge that has ended has no goal");
+  base::check(!has_ended || !obstacle_.empty() || !has_obsolete_values_,
+              "a purge succeeds only after it has compacted what it made obsolete");
+  if (state_ == State::Snapshotting)
+    base::check(goals_.contains(snapshotting_) && has_obsolete_values_,
+                "a snapshot serves a goal, and needs a compaction");
+  if (state_ == State::Compacting)
+    base::check(has_compacted_ && !has_obsolete_values_ && mark_ <= box_.platform->written(),
+                "a compaction covers all snapshots so far");
+  for (const auto& [group, replica] : replicas_.all())
+    base::check(!replica.is_purging() || (state_ == State::Snapshotting && group == snapshotting_),
+                "the replicas of a box are purged one at a time");
+  if (requests_.empty()) return;
+  const Requested& last = requests_.back();
+  base::check(last.round <= round_ + 1 &&
+                  last.status.has_ended == (last.round < round_ + (has_ended ? 1 : 0)),
+              "a request is answered when the first purge after it ends");
 }
 
 void Purger::begin(bool is_requested) {
-  base::check(goals_.empty(), "a purge leaves no replica out");
   state_ = State::Settling;
   ++round_;
+  wait_ = {};
+  give_way_at_ = box_.now() + kRoomPatienceMin / 2;
+  has_compacted_ = false;
   // A request does not move the schedule, because all boxes get it at the same time.
   if (box_.now() >= due_at_) due_at_ = box_.now() + box_.settings.tuning.purge_interval;
   settle_until_ = box_.now() + kPurgeSettleTimeout;
@@ -86,7 +113,7 @@ void Purger::settle() {
     if (Replica* replica = replicas_.find(group))
       if (const base::Error lack = pursue(group, *replica, goal); lack && obstacle_.empty())
         obstacle_ = lack.text();
-  if (obstacle_.empty() || box_.now() >= settle_until_) state_ = State::Snapshotting;
+  if (obstacle_.empty() || box_.now() >= settle_until_) state_ = State::Choosing;
 }
 
 bool Purger::has_caught_up(const Applier& applier, const Goal& goal) const {
@@ -135,54 +162,136 @@ void Purger::ask_for_release(GroupId group, BoxNumber caller) {
     box_.post(*to, tagged(ReleaseResults{group, caller}));
 }
 
-bool Purger::has_room_for(std::uint64_t state_bytes) {
-  const std::uint64_t needed = state_bytes + state_bytes / 2 + kPurgeReserveBytes;
-  if (!free_space_ || free_space_() >= needed) return true;
-  obstacle_ = fmt::format("its disk needs {} MiB of free space", (needed >> 20) + 1);
-  return false;
-}
-
 /// The replicas take turns, so that their snapshots do not crowd out the journals.
-void Purger::take_snapshots() {
-  for (const auto& [group, replica] : replicas_.all())
-    if (replica.is_purging()) return;
-  while (!goals_.empty()) {
-    const GroupId group = goals_.extract(goals_.begin()).key();
-    Replica* replica = replicas_.find(group);
-    if (!replica || !replica->needs_purge()) continue;
-    // A replica that is loading does not know yet how much room its snapshot needs.
-    const Applier* applier = replica->applier();
-    if (!applier) obstacle_ = "its replica of " + box_.latest.group_name(group) + " is behind";
-    if (!applier || !has_room_for(applier->state_bytes())) continue;
-    replica->begin_purge();
-    has_obsolete_values_ = true;
+void Purger::choose() {
+  std::uint64_t needed = offer_room();
+  if (needed == 0 && !goals_.empty()) return;
+  if (goals_.empty() && !has_obsolete_values_ && purged_layout_ == box_.latest.version)
+    return finish();
+  if (room_.garbage_bytes() && room_.fits_compaction()) return begin_compaction(State::Compacting);
+  const bool has_expired = wait_.has_expired(box_.now(), patience());
+  // As a last resort, the obsolete values of ordinary writes may make room for a snapshot.
+  if (const std::uint64_t least = SnapshotRoom::needed_for(0);
+      (goals_.empty() || (has_expired && !has_compacted_)) && room_.bytes() >= least) {
+    if (has_expired ? room_.extend_reserve() : claim_room()) begin_compaction(State::Compacting);
     return;
   }
-  if (!has_obsolete_values_ && purged_layout_ == box_.latest.version) return finish();
-  if (!has_room_for(0)) return finish();
-  state_ = State::Compacting;
-  has_obsolete_values_ = false;
+  needed = std::max(needed, SnapshotRoom::needed_for(0));
+  wait_.record_shortage(room_.bytes(), box_.now());
+  if (!has_expired) return;
+  obstacle_ = fmt::format("its disk needs {} MiB of free space", (needed >> 20) + 1);
+  if (wait_.is_exhausted()) obstacle_ += ", which other writers keep taking";
+  goals_.clear();
+  finish();
+}
+
+std::uint64_t Purger::offer_room() {
+  std::uint64_t largest = 0;
+  for (auto goal = goals_.begin(); goal != goals_.end();) {
+    const GroupId group = (goal++)->first;
+    Replica* replica = replicas_.find(group);
+    const bool needs_purge = replica && replica->needs_purge();
+    // A replica that is loading does not know yet how much room its snapshot needs.
+    if (needs_purge && !replica->applier())
+      obstacle_ = "its replica of " + box_.latest.group_name(group) + " is behind";
+    if (!needs_purge || !replica->applier()) {
+      goals_.erase(group);
+      continue;
+    }
+    const std::uint64_t needed = SnapshotRoom::needed_for(
+        std::max(replica->applier()->state_bytes(), goals_.at(group).abandoned_bytes));
+    largest = std::max(largest, needed);
+    if (room_.bytes() < needed || wait_.is_exhausted()) continue;
+    if (!claim_room()) return 0;
+    replica->begin_purge();
+    state_ = State::Snapshotting;
+    snapshotting_ = group;
+    has_obsolete_values_ = true;
+    return 0;
+  }
+  return largest;
+}
+
+bool Purger::claim_room() {
+  return wait_.takes_room(box_) && room_.extend_reserve();
+}
+
+std::uint64_t Purger::state_bytes() const {
+  std::uint64_t bytes = 0;
+  for (const auto& [group, replica] : replicas_.all())
+    if (const Applier* applier = replica.applier()) bytes += applier->state_bytes();
+  return bytes;
+}
+
+base::Duration Purger::patience() const {
+  return kRoomPatienceMin +
+         std::chrono::seconds(static_cast<std::int64_t>(state_bytes() / kCompactedBytesPerSecond));
+}
+
+void Purger::await_snapshot() {
+  const Replica* replica = replicas_.find(snapshotting_);
+  if (replica && replica->is_purging()) return room_.keep_reserve();
+  state_ = State::Choosing;
+  if (!replica || replica->purge() == Replica::Purge::Written) {
+    goals_.erase(snapshotting_);
+    wait_ = {};
+  } else if (replica->purge() == Replica::Purge::Abandoned) {
+    goals_.at(snapshotting_).abandoned_bytes = replica->snapshot_bytes();
+    wait_.give_way(box_.now());
+    if (room_.garbage_bytes() && room_.fits_compaction()) begin_compaction(State::Compacting);
+  }
+}
+
+/// A crash or an ordinary snapshot may have left an unfinished one. On a disk with enough room, the
+/// store frees it in due course.
+void Purger::reclaim() {
+  const auto garbage = room_.garbage_bytes();
+  if (garbage && room_.fits_compaction() &&
+      room_.bytes() < SnapshotRoom::needed_for(state_bytes() + *garbage))
+    begin_compaction(State::Reclaiming);
+}
+
+void Purger::begin_compaction(State state) {
+  state_ = state;
+  room_.clear_garbage();
   mark_ = box_.platform->written();
   is_compaction_begun_ = false;
+  if (state == State::Reclaiming) return;
+  has_compacted_ = true;
+  has_obsolete_values_ = false;
 }
 
 void Purger::compact() {
+  room_.keep_reserve();
   if (box_.platform->durable() < mark_) return;
-  if (box_.platform->purge(mark_)) return finish();
-  if (!std::exchange(is_compaction_begun_, true)) box_.platform->replace(kProbeStream, {});
+  if (!box_.platform->purge(mark_)) {
+    if (!std::exchange(is_compaction_begun_, true)) box_.platform->replace(kProbeStream, {});
+  } else if (state_ == State::Reclaiming) {
+    state_ = State::Idle;
+  } else if (goals_.empty()) {
+    finish();
+  } else {
+    state_ = State::Choosing;
+    // Other boxes would lose patience with a purge of many replicas.
+    if (box_.now() < give_way_at_) return;
+    give_way_at_ = box_.now() + kRoomPatienceMin / 2;
+    room_.release_reserve();
+    wait_.give_way(box_.now());
+  }
 }
 
 void Purger::finish() {
   if (!obstacle_.empty())
     box_.perform(
         agent::Note{base::Severity::Warning, "this box's purge is incomplete: " + obstacle_});
-  else if (state_ == State::Compacting)
+  else if (has_compacted_)
     box_.perform(agent::Note{base::Severity::Info, "purged deleted data from the disk"});
   // A box may stay down for days, and each retry rewrites the shards that are in use.
   if (const base::Time retry = box_.now() + box_.settings.tuning.purge_interval / 4;
       !obstacle_.empty() && retry < due_at_)
     due_at_ = retry;
   state_ = State::Idle;
+  room_.release_reserve();
   for (Requested& each : requests_)
     if (each.round == round_) each.status = {true, obstacle_};
 }

@@ -10,10 +10,11 @@ namespace ovid::cluster {
 void Replicas::recover() {
   for (ReplicaStore& store : read_replica_stores(*box_.platform)) {
     const GroupId group = store.manifest().group;
+    if (const auto bytes = store.discard_unfinished_snapshot()) room_.add_garbage(*bytes);
     if (group == 0)
-      store.erase();  // it may hold part of a first snapshot
+      store.erase();  // it may hold a journal
     else
-      replicas_.try_emplace(group, box_, std::move(store)).first->second.recover();
+      replicas_.try_emplace(group, box_, room_, std::move(store)).first->second.recover();
   }
 }
 
@@ -24,7 +25,7 @@ Replica& Replicas::create(GroupId group, ReplicaId id) {
   while (used.contains(first)) first += ReplicaStore::kStreams;
   ReplicaStore store(*box_.platform, first, {group, id});
   store.erase();
-  return replicas_.try_emplace(group, box_, std::move(store)).first->second;
+  return replicas_.try_emplace(group, box_, room_, std::move(store)).first->second;
 }
 
 /// Returns nullopt if the group is restored from an image that this process does not have.

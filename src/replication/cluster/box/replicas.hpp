@@ -13,7 +13,7 @@ namespace ovid::cluster {
 
 class Replicas {
  public:
-  explicit Replicas(Context& box) : box_(box) {}
+  Replicas(Context& box, SnapshotRoom& room) : box_(box), room_(room) {}
 
   /// During Start.
   void recover();
@@ -38,6 +38,7 @@ class Replicas {
   std::optional<Image> take_first_image(const GroupPlan& plan);
 
   Context& box_;
+  SnapshotRoom& room_;
   std::map<GroupId, Replica> replicas_;
   std::map<std::uint64_t, AgentImages> staged_;  // by token
   GroupId last_to_apply_ = 0;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "replication/cluster/box/box.hpp"
+#include "replication/cluster/box/free_space.hpp"
 #include "replication/cluster/box/offline_box.hpp"
 #include "replication/cluster/layout/agent_versions.hpp"
 #include "replication/cluster/layout/planner.hpp"
@@ -15,8 +16,8 @@ std::unique_ptr<Supervisor> make_supervisor(Settings settings) {
   return make_supervisor(std::move(settings), {});
 }
 
-std::unique_ptr<Supervisor> make_supervisor(Settings settings, ReadFreeSpace free_space) {
-  return std::make_unique<Box>(std::move(settings), std::move(free_space));
+std::unique_ptr<Supervisor> make_supervisor(Settings settings, DiskSpace space) {
+  return std::make_unique<Box>(std::move(settings), std::move(space));
 }
 
 Layout stored_layout(const ReadStream& read) {

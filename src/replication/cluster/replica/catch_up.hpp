@@ -41,6 +41,11 @@ class CatchUp {
   bool is_installing() const { return std::holds_alternative<Installing>(state_); }
   /// Whether a snapshot is about to replace the replica's state.
   bool awaits_snapshot() const { return is_fetching_snapshot() || is_installing(); }
+  /// Whether the snapshot that the store writes is one to install.
+  bool is_storing() const {
+    const auto* fetching = std::get_if<FetchingSnapshot>(&state_);
+    return fetching ? fetching->is_stored : is_installing();
+  }
 
   /// Asks the best donor, if there is one, at most once until allow_request().
   /// The snapshot of `better` is wanted even if the replica does not lag.

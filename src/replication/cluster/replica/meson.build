@@ -15,6 +15,7 @@ cluster_replica_files = files(
   'replicated_log.cpp',
   'slot_move.cpp',
   'snapshot_loader.cpp',
+  'snapshot_room.cpp',
   'status_reporter.cpp',
   'term.cpp',
   'timekeeper.cpp',

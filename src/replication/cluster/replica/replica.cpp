@@ -20,6 +20,8 @@ constexpr std::size_t kWholeSnapshot = std::size_t{1} << 60;
 constexpr std::size_t kExitSnapshotPartBytes = std::size_t{8} << 20;
 /// The disk does not announce that it has read a part of a snapshot.
 constexpr base::Duration kReadBackPollInterval = std::chrono::milliseconds(10);
+/// An ordinary snapshot that was abandoned is tried again after one to two times this delay.
+constexpr base::Duration kSnapshotRetryDelay = std::chrono::seconds(10);
 
 /// Returns a stream that frees the state of an executor that is about to be destroyed.
 base::PieceStream remains_of(Executor& executor) {
@@ -38,8 +40,9 @@ Replica::Running::Running(Context& box, GroupId group, Applier started)
       tail(box, group, position().next, applier.machine().state().digest),
       cost(box.settings.tuning.snapshot_cost) {}
 
-Replica::Replica(Context& box, ReplicaStore store)
+Replica::Replica(Context& box, SnapshotRoom& room, ReplicaStore store)
     : box_(box),
+      room_(room),
       store_(std::move(store)),
       group_(store_.manifest().group),
       log_(box, store_, [this](paxos::Slot slot) { on_decision(slot); }),
@@ -297,19 +300,24 @@ bool Replica::is_snapshot_due(const Running& run) const {
   const std::size_t bytes = run.applier.state_bytes();
   const std::size_t limit = log_limit(run.applier.plan(), box_.settings.tuning.snapshot_bytes);
   const bool is_long = store_.journal_bytes() > std::max(limit, bytes);
-  return (is_long || run.cost.warrants_snapshot(bytes)) && log_.can_rotate(run.position().next);
+  return (is_long || run.cost.warrants_snapshot(bytes) || box_.now() >= run.snapshot_retry_at) &&
+         log_.can_rotate(run.position().next);
 }
 
 void Replica::begin_snapshot(Running& run) {
-  // After an interrupted snapshot the present journal stays, so a purge needs a second one.
+  const bool is_unchanged = store_.journal_bytes() == 0 && run.position().next == run.snapshot_end;
+  run.has_fresh_journal =
+      !store_.manifest().older_journal || (run.has_fresh_journal && is_unchanged);
   if (is_purging())
-    purge_ = store_.manifest().older_journal ? Purge::Due : Purge::Writing;
+    purge_ = run.has_fresh_journal ? Purge::Writing : Purge::Preparing;
   else
     purge_ = Purge::None;
   log_.rotate(run.position().next);
   run.cost.begin_snapshot();
   run.snapshot_end = run.position().next;
   store_snapshot(run.applier.snapshot());
+  run.snapshot_bytes = store_.unwritten_bytes();
+  run.snapshot_retry_at = base::kNever;
   box_.count_state("log replaced by a snapshot");
 }
 
@@ -320,10 +328,29 @@ void Replica::store_snapshot(base::PieceStream values) {
 
 void Replica::write_snapshot(std::size_t bytes) {
   if (running() && is_snapshot_due(*running())) begin_snapshot(*running());
-  if (!store_.write_chunk(bytes)) return;
+  if (running() && store_.is_writing() && !shutdown_) watch_room(*running());
+  if (!store_.write_chunk(bytes)) {
+    if (store_.is_writing() && !shutdown_) room_.extend_reserve();
+    return;
+  }
   store_.commit_snapshot();
   if (catch_up_.is_installing()) unload();
-  if (purge_ == Purge::Writing) purge_ = Purge::Written;
+  if (!writes_for_purge()) return;
+  purge_ = purge_ == Purge::Writing ? Purge::Written : Purge::None;
+  room_.add_garbage(snapshot_bytes());
+}
+
+void Replica::watch_room(Running& run) {
+  const std::size_t unwritten = store_.unwritten_bytes();
+  if (catch_up_.is_storing() || room_.fits({run.snapshot_bytes, unwritten, writes_for_purge()}))
+    return;
+  box_.garbage.append(store_.abandon_snapshot());
+  if (unwritten < run.snapshot_bytes) room_.add_garbage(run.snapshot_bytes - unwritten);
+  room_.shrink_reserve();
+  if (writes_for_purge())
+    purge_ = Purge::Abandoned;
+  else
+    run.snapshot_retry_at = box_.now() + box_.between(kSnapshotRetryDelay, 2 * kSnapshotRetryDelay);
 }
 
 void Replica::receive(BoxNumber from, const Consensus& message) {

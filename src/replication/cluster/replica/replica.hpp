@@ -28,6 +28,7 @@
 #include "replication/cluster/replica/replica_store.hpp"
 #include "replication/cluster/replica/replicated_log.hpp"
 #include "replication/cluster/replica/snapshot_loader.hpp"
+#include "replication/cluster/replica/snapshot_room.hpp"
 #include "replication/cluster/replica/stall_watch.hpp"
 #include "replication/cluster/replica/status_reporter.hpp"
 #include "replication/cluster/replica/term.hpp"
@@ -37,8 +38,15 @@ namespace ovid::cluster {
 
 class Replica {
  public:
+  /// The snapshot of a purge. After an interrupted snapshot, the present journal outlives the next
+  /// one, which therefore only prepares the purge.
+  ///
+  ///   Due ---> Writing ---> Written or Abandoned
+  ///   Due ---> Preparing ---> None or Abandoned
+  enum class Purge : std::uint8_t { None, Due, Preparing, Writing, Written, Abandoned };
+
   /// Without a call of found() or recover(), it waits for a snapshot from a peer.
-  Replica(Context& box, ReplicaStore store);
+  Replica(Context& box, SnapshotRoom& room, ReplicaStore store);
   void found(const Voters& voters, const Image& image);
   void recover();
   /// The layout no longer has it. Deletes its data.
@@ -70,7 +78,10 @@ class Replica {
   bool needs_purge() const;
   /// Replaces its journals and its snapshot by a new snapshot.
   void begin_purge() { purge_ = Purge::Due; }
-  bool is_purging() const { return purge_ == Purge::Due || purge_ == Purge::Writing; }
+  Purge purge() const { return purge_; }
+  bool is_purging() const { return purge_ == Purge::Due || writes_for_purge(); }
+  /// Returns the size of the last snapshot that it has begun of its own state, or 0.
+  std::size_t snapshot_bytes() const { return running() ? running()->snapshot_bytes : 0; }
   /// Returns null while it has no state.
   const Applier* applier() const { return running() ? &running()->applier : nullptr; }
   /// Returns the slot after the last one for which it keeps an accepted command, or 0.
@@ -113,6 +124,9 @@ class Replica {
     paxos::Slot recovered_end = 0;    ///< the slots before it come from its own journal
     paxos::Slot snapshot_end = 0;     ///< Its latest snapshot has the slots before this one.
     bool is_reading_journal = false;  ///< during replay()
+    std::size_t snapshot_bytes = 0;   ///< The size of its latest snapshot.
+    bool has_fresh_journal = false;   ///< Whether the present journal began with that snapshot.
+    base::Time snapshot_retry_at = base::kNever;  ///< The next try after an abandoned snapshot.
   };
 
   /// The snapshot before a planned exit. prepare_exit() goes through the phases in order.
@@ -122,9 +136,6 @@ class Replica {
     base::Time resign_at = base::kNever;  ///< then, even with uncommitted batches
     Barrier snapshot{};
   };
-
-  /// The snapshot of a purge goes through these states in order.
-  enum class Purge : std::uint8_t { None, Due, Writing, Written };
 
   Running* running() { return std::get_if<Running>(&state_); }
   const Running* running() const { return std::get_if<Running>(&state_); }
@@ -156,6 +167,9 @@ class Replica {
   void begin_snapshot(Running& run);
   void store_snapshot(base::PieceStream values);
   void write_snapshot(std::size_t bytes);
+  bool writes_for_purge() const { return purge_ == Purge::Preparing || purge_ == Purge::Writing; }
+  /// Abandons a snapshot of its own state unless the rest fits on the disk.
+  void watch_room(Running& run);
 
   // Leadership.
   void run_election(Running& run);
@@ -173,6 +187,7 @@ class Replica {
   void check_invariants(const Running& run) const;
 
   Context& box_;
+  SnapshotRoom& room_;
   ReplicaStore store_;
   const GroupId group_;
   GroupMetrics metrics_;

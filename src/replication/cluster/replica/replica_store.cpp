@@ -50,6 +50,15 @@ std::vector<std::string_view> ReplicaStore::read_journal() {
   return all;
 }
 
+std::optional<std::size_t> ReplicaStore::discard_unfinished_snapshot() {
+  const agent::StreamId unfinished = snapshot(!manifest_.snapshot);
+  std::size_t bytes = 0;
+  for (const std::string_view chunk : platform_.recover(unfinished).appended) bytes += chunk.size();
+  if (bytes > 0) platform_.replace(unfinished, {});
+  // An earlier process may have discarded it, and have ended before the store was compacted.
+  return bytes > 0 || manifest_.older_journal ? std::optional(bytes) : std::nullopt;
+}
+
 void ReplicaStore::append(std::string_view records) {
   platform_.write(journal(manifest_.journal), records);
   journal_bytes_ += records.size();

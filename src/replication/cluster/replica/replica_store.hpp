@@ -76,6 +76,8 @@ class ReplicaStore {
   /// Returns the chunks. With an owner, they borrow from the store, and share that owner.
   base::Rope read_snapshot(const std::shared_ptr<void>& owner);
   std::vector<std::string_view> read_journal();
+  /// Returns the size of what it has discarded, or nullopt if the last snapshot was completed.
+  std::optional<std::size_t> discard_unfinished_snapshot();
 
   void append(std::string_view records);
   /// Whether too much of the journal waits in memory for a slow disk.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <fstream>
+#include <limits>
 #include <string_view>
 #include <system_error>
 #include <utility>
@@ -127,7 +128,10 @@ std::string retired_box_directory(const NodeOptions& options) {
 
 std::uint64_t free_space_of_box(const NodeOptions& options) {
   std::error_code error;
-  return std::filesystem::space(box_directory_of(options), error).available;
+  const std::filesystem::space_info space =
+      std::filesystem::space(box_directory_of(options), error);
+  // Some file systems report no size at all.
+  return space.capacity == 0 ? std::numeric_limits<std::uint64_t>::max() : space.available;
 }
 
 }  // namespace ovid::app

@@ -5,6 +5,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <functional>
+#include <memory>
 #include <utility>
 
 #include <fmt/format.h>
@@ -14,6 +15,7 @@
 #include "agents/kinds/service_spec.hpp"
 #include "core/base/cannot_start.hpp"
 #include "platform/cli/version.hpp"
+#include "platform/disk/reserve_file.hpp"
 #include "platform/os/program_hash.hpp"
 #include "platform/zeromq/descriptors.hpp"
 #include "platform/zeromq/now.hpp"
@@ -82,6 +84,14 @@ gateways::http::Code code_of(const AgentKinds& kinds, const cluster::Supervisor&
   return {kind.application ? &kind.application->schema() : nullptr, kind.version, is_other_version};
 }
 
+cluster::DiskSpace disk_space_of(const NodeOptions& options) {
+  const auto reserve = std::make_shared<disk::ReserveFile>(box_directory_of(options).string());
+  return {[&options, reserve] {
+            return cluster::DiskSpace::Reading{free_space_of_box(options), reserve->bytes()};
+          },
+          [reserve](std::uint64_t bytes) { reserve->resize(bytes); }};
+}
+
 cluster::ClockValues read_system_clocks() {
   return {net::now().time_since_epoch(), std::chrono::system_clock::now().time_since_epoch()};
 }
@@ -110,7 +120,7 @@ cluster::Supervisor& add_supervisor(std::vector<node::Hosted>& agents, const Nod
        .notes_leaders = options.log.severity <= base::Severity::Info,
        .log_with_fields = log,
        .worker_state = std::bind_front(&workers::BoxWorkers::state_of, &workers)},
-      [&options] { return free_space_of_box(options); });
+      disk_space_of(options));
   cluster::Supervisor& supervisor = *owned;
   agents.push_back({kSupervisorName, std::move(owned), nullptr,
                     [&supervisor](agent::Platform& platform) { supervisor.attach(platform); }});

@@ -6,6 +6,7 @@
 #include "agents_scenarios.hpp"
 #include "change_scenarios.hpp"
 #include "cost_scenarios.hpp"
+#include "disk_scenarios.hpp"
 #include "failback_scenarios.hpp"
 #include "late_scenarios.hpp"
 #include "progress_scenarios.hpp"

@@ -66,6 +66,7 @@ struct TestBox final : agent::Platform, agent::AsValues {
   }
 
   void sync() {
+    if (wanted_reserve) reserved_bytes = *std::exchange(wanted_reserve, std::nullopt);
     if (disk_hangs || (!unsynced.empty() && ++rounds_waited < sync_rounds)) return;
     rounds_waited = 0;
     syncs = written();
@@ -96,6 +97,8 @@ struct TestBox final : agent::Platform, agent::AsValues {
   std::vector<std::tuple<agent::StreamId, bool, std::string>> unsynced;
   std::uint64_t syncs = 0;
   std::uint64_t free_bytes = UINT64_MAX;
+  std::uint64_t reserved_bytes = 0;
+  std::optional<std::uint64_t> wanted_reserve;  // until the next round
   bool disk_hangs = false;
   std::size_t readable_parts = SIZE_MAX;  // Reading back any later part of a stream hangs.
   int sync_rounds = 1;
@@ -127,6 +130,8 @@ class TestGrid {
   std::map<char, cluster::WorkerState> workers;
   std::map<char, cluster::Levels> levels;  // of the boxes that pretend to be another release
   std::function<void(char to, std::string& message)> edit;  // before it is under way
+  std::function<agent::Platform&(char box)> open_store;     // in place of TestBox::disk
+  std::function<void()> begin_round;
   static constexpr std::chrono::seconds kEpoch{1'700'000'000};
 
   base::Time now() const { return now_; }
@@ -147,8 +152,11 @@ class TestGrid {
            .levels = levels.contains(name) ? levels.at(name) : cluster::kLevels,
            .make_relay = make_relay,
            .worker_state = [this, name](const auto&...) { return workers[name]; }},
-          [&box] { return box.free_bytes; });
-      box.supervisor->attach(box);
+          {[&box] {
+             return cluster::DiskSpace::Reading{box.free_bytes, box.reserved_bytes};
+           },
+           [&box](std::uint64_t bytes) { box.wanted_reserve = bytes; }});
+      box.supervisor->attach(open_store ? open_store(name) : box);
       box.step(agent::Start{id(name), 9, {}, {++starts_ << 32}});
       for (const char other : running_) {
         if (apart.contains(std::minmax(name, other))) continue;
@@ -204,6 +212,7 @@ class TestGrid {
 
   void run(int ms) {
     for (; ms > 0; ms -= 10) {
+      if (begin_round) begin_round();
       for (const char name : running_) {
         TestBox& box = boxes_[stepping = name];
         box.time += std::chrono::milliseconds(10);
