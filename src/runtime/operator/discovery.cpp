@@ -14,9 +14,6 @@ constexpr std::chrono::milliseconds kDiscoveryPausePerBox{50};
 constexpr std::size_t kDiscoverySample = 4;
 /// Long enough for the last layout to reach a removed box, or to leave it.
 constexpr std::chrono::seconds kDepartureDelay{2};
-constexpr const char* kNewKeyRemedy =
-    "if `ovid apply` lacks a majority, give all boxes the new file, and run one that has kept its "
-    "key with --trust-local-keys";
 
 }  // namespace
 

@@ -19,6 +19,9 @@
 
 namespace ovid::app {
 
+inline constexpr const char* kNewKeyRemedy =
+    "if `ovid apply` lacks a majority, restart all boxes with the new file and --trust-local-keys";
+
 /// It outlives a restart of the node.
 struct KnownGrid {
   rpc::Members members{};

@@ -7,10 +7,11 @@
 // file, and its peers accept those that their files have too.
 //
 // The request, on net::Topic::Members, is the fingerprint of the applied file. The reply is a set
-// of keys, which is empty if the two boxes disagree on that file.
+// of keys, or nothing if the two boxes disagree on that file.
 
 #include <cstddef>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -27,21 +28,21 @@ class KeyEndorsements {
     net::Loop& loop;
     zmq::context_t& context;
     std::optional<net::KeyPair> key;
-    /// Called once received() has grown, with the name of the endorsing box.
-    std::function<void(const std::string& box)> on_received;
+    /// Called with the name of a box whose endorsements have changed.
+    std::function<void(const std::string& box)> on_change;
   };
 
-  /// This box endorses the `offered` keys.
-  KeyEndorsements(Parts parts, KeySet offered);
+  explicit KeyEndorsements(Parts parts);
   KeyEndorsements(const KeyEndorsements&) = delete;
   KeyEndorsements& operator=(const KeyEndorsements&) = delete;
 
-  /// Takes the files that are in force, oldest first. An endorsement holds until another file is
-  /// applied, and a key that has once been applied is never endorsed again.
-  void follow(const std::vector<config::Configuration>& applied);
+  /// Takes the files that are in force, oldest first. This box endorses those of the `trusted` keys
+  /// that it has never seen applied.
+  void follow(const std::vector<config::Configuration>& applied, KeySet trusted);
   /// About once a second. Asks these members in turn, one at a time.
   void ask_one_of(const std::vector<net::Member>& members);
-  const KeySet& received() const { return received_; }
+  /// An endorsement holds until its box withdraws it, or another file is applied.
+  KeySet received() const;
 
  private:
   void serve(const net::OperatorRequest& request) const;
@@ -49,8 +50,9 @@ class KeyEndorsements {
 
   const Parts parts_;
   KeySet offered_;
-  KeySet received_;
-  std::string fingerprint_;  // Of the latest applied file; empty if there is none.
+  KeySet once_applied_;
+  std::map<std::string, KeySet> received_;  // The latest reply of each box.
+  std::string fingerprint_;                 // Of the latest applied file; empty if there is none.
   std::optional<MemberDiscovery> inquiries_;
   std::size_t requests_ = 0;
   bool awaits_reply_ = false;

@@ -183,12 +183,10 @@ ServiceBox::ServiceBox(const Parts& parts)
                       },
                   .retired_directory = [this] { return retired_box_directory(parts_.options); }}),
       endorsements_({parts.loop, parts.context, parts.options.mesh.key,
-                     std::bind_front(&ServiceBox::accept_endorsements, this)},
-                    parts.options.box.trust_local_keys ? box_keys_of(local_) : KeySet()),
+                     std::bind_front(&ServiceBox::accept_endorsements, this)}),
       discovery_({local_.name, name_, parts.options.mesh.self.value}, parts.known, parts.supervisor,
                  *this) {
-  applied_ = parse_applied(parts_.known.members.files);
-  endorsements_.follow(applied_);
+  read_applied_files();
   discovery_.start();
   // A member starts without its gateway, because the grid may need its vote to correct the file.
   if (!gateway_errors_.empty() && parts_.known.members.grid == 0) {
@@ -332,8 +330,13 @@ void ServiceBox::ask(const std::string& box) {
 
 void ServiceBox::reload() {
   reload_local_file();
+  read_applied_files();
+}
+
+void ServiceBox::read_applied_files() {
   applied_ = parse_applied(parts_.known.members.files);
-  endorsements_.follow(applied_);
+  endorsements_.follow(applied_,
+                       parts_.options.box.trust_local_keys ? box_keys_of(local_) : KeySet());
 }
 
 /// So that addresses which were edited in place take effect when the file is applied.
@@ -375,10 +378,11 @@ void ServiceBox::update_peers() {
   parts_.loop.set_membership(std::move(membership));
 }
 
-/// Asks the connected peers as long as this box might be rejecting the new key of another one.
+/// Asks the connected peers as long as this box might be rejecting the new key of another one, or
+/// relies on an endorsement that they may withdraw.
 void ServiceBox::seek_endorsements() {
   std::vector<net::Member> connected;
-  bool is_needed = false;
+  bool is_needed = !endorsements_.received().empty();
   for (const auto& [id, peer] : peers_) {
     if (peer.name == name_) continue;
     if (parts_.supervisor.reports().contains(id.value)) {
@@ -397,7 +401,7 @@ void ServiceBox::accept_endorsements(const std::string& box) {
   const auto before = peers_;
   update_peers();
   if (peers_ != before)
-    log(fmt::format("accepting new keys of boxes, because box {} trusts its local keys", box));
+    log(fmt::format("following box {}, which has changed the keys of boxes that it endorses", box));
 }
 
 bool ServiceBox::has_unapplied_key() const {
@@ -454,9 +458,7 @@ OperatorServer::Condition ServiceBox::condition() const {
   const bool serves = gateways_.all_open() && problems.size() == gateway_errors_.size();
   if (has_unapplied_key())
     (parts_.supervisor.reports().size() < peers_.size() ? problems : warnings)
-        .emplace_back(
-            "its key is not applied; run `ovid apply`, or if that lacks a majority, give all boxes "
-            "the new file, and run one that has kept its key with --trust-local-keys");
+        .push_back(fmt::format("its key is not applied; run `ovid apply`; {}", kNewKeyRemedy));
   return {problems, warnings, serves, true, workers, gateways_.unusable()};
 }
 

@@ -100,6 +100,7 @@ class ServiceBox final : private net::Source, private Discovery::Host, private S
   void release_memory(base::Time now);
   void follow_layout();
   void reload_local_file();
+  void read_applied_files();
   void update_peers();
   void seek_endorsements();
   void accept_endorsements(const std::string& box);

@@ -113,7 +113,7 @@ class Replacement(Case):
         self.grid.configure(stale, "stale.toml")
         self.restart("a", FLAG)
         self.restart("c", file="stale.toml")
-        self.logs("c", "accepting new keys")
+        self.logs("c", "that it endorses")
         self.assertFalse(self.rejects("c", "store.keys/box-b.key_secret"))
         self.assertTrue(self.rejects("c", "old/box-b.key_secret"))
 
@@ -133,8 +133,39 @@ class Replacement(Case):
         self.grid.wait_healthy()
         self.grid.kill("b")
         self.restart("c", file="stale.toml")
-        self.logs("c", "accepting new keys")
+        self.logs("c", "that it endorses")
         self.assertTrue(self.rejects("c", "old/box-b.key_secret"))
+
+    def test_an_endorsement_ends_with_the_flag(self):
+        self.found()
+        self.keys("--rotate", "b")
+        self.grid.configure(self.grid.settings(), "stale.toml")
+        self.grid.check("apply", self.grid.file, "--yes")
+        self.restart("b")
+        self.retire("b")
+        self.grid.check("apply", self.grid.file, "--yes")
+        self.grid.kill("b")
+        self.restart("a", FLAG, file="stale.toml")
+        self.restart("c", file="stale.toml")
+        self.logs("c", "that it endorses")
+        self.restart("a")
+        wait_until(lambda: self.rejects("c", "old/box-b.key_secret"), "the withdrawal")
+
+    def test_new_boxes_connect_again_after_an_aborted_change(self):
+        self.found()
+        self.lose("bc")
+        self.restart("a", FLAG)
+        self.grid.start("b", "c")
+        self.await_connections()
+        self.grid.check("restore", self.grid.file, "kv", "backup", "--delete-data")
+        larger = self.grid.settings()
+        larger["boxes"]["d"] = {"address": "127.0.0.1:5104", "key": UNAPPLIED_KEY}
+        self.grid.configure(larger, "larger.toml")
+        self.grid.spawn("apply", "apply", "larger.toml", "--yes")
+        self.logs("apply", "waiting for box d")
+        self.grid.check("apply", self.grid.file, "--abort")
+        self.restart("c")
+        self.await_connections()
 
     def test_status_and_restore_name_the_remedy_if_a_file_lacks_a_new_key(self):
         self.found()
@@ -147,7 +178,7 @@ class Replacement(Case):
         wait_until(lambda: "not connected" in (problems := self.problems()) and
                    "not joined" not in problems and FLAG in problems, "status to name the flag")
         self.grid.spawn("restore", "restore", self.grid.file, "kv", "backup", "--delete-data")
-        self.logs("restore", "give all boxes the new file")
+        self.logs("restore", "restart all boxes with the new file")
         self.restart("b")
         self.assertEqual(self.grid.processes["restore"].wait(TIMEOUT), 0)
 
