@@ -29,10 +29,10 @@ class LogTail {
   paxos::Slot end() const { return first_ + positions_.size() - 1; }
   struct Sizes {
     std::size_t state_bytes;
-    std::size_t unsent_bytes;  ///< What the replica's uploads still hold.
+    std::size_t unsent_bytes;  ///< What the replica's slowest upload still holds.
   };
   /// Drops slots beyond a limit that grows with the state. Those that a running peer needs share
-  /// the state's size once more with the uploads. A call drops a bounded number.
+  /// the state's size once more with that upload. A call drops a bounded number.
   void trim(Sizes sizes);
 
   /// Compares with the latest reports of the peers whose state the same code has computed. Returns

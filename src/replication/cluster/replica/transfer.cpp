@@ -106,7 +106,7 @@ void Uploads::expire() {
 
 std::size_t Uploads::unsent_bytes() const {
   std::size_t bytes = 0;
-  for (const auto& [key, upload] : uploads_) bytes += upload.chunker.unsent_bytes();
+  for (const auto& [key, upload] : uploads_) bytes = std::max(bytes, upload.chunker.unsent_bytes());
   return bytes;
 }
 

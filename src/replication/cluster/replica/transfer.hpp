@@ -88,7 +88,7 @@ class Uploads {
   void serve(BoxNumber to, const Fetch& fetch);
   void expire();
   void close_all();
-  /// They stay in memory, even if the state has been overwritten meanwhile.
+  /// Returns the most that one upload has left. That stays in memory even if it is overwritten.
   std::size_t unsent_bytes() const;
 
  private:

@@ -19,7 +19,7 @@ from support.service import Service
 from support.service_case import groups_of
 
 CAPACITY_MIB = int(os.environ.get("OVID_SHARD_MIB", 1024))
-ADVISED_MIB = 256 + 2 * CAPACITY_MIB  # The advice of docs/operating/checklist.md.
+ADVISED_MIB = 256 + 2 * CAPACITY_MIB  # Less than docs/operating/checklist.md advises.
 PHASE_SECONDS_MAX = min(scaled(1800), 86_400)  # `status --wait` accepts at most a day.
 BATCH = 1000
 FILL = """for i = ARGV[1] + 0, ARGV[2] - 1 do
