@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
+#include <optional>
+#include <random>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -13,6 +15,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 
+#include "core/store/codec.hpp"
 #include "core/store/mark.hpp"
 #include "platform/disk/open_file.hpp"
 #include "platform/disk/reserve_file.hpp"
@@ -21,8 +24,18 @@ namespace ovid::disk {
 namespace {
 
 /// The compactions of other boxes can fill a shared disk for a moment.
-constexpr int kFullDiskRetries = 100;
-constexpr std::chrono::milliseconds kFullDiskPause{10};
+constexpr std::chrono::seconds kFullDiskTimeout{3};
+constexpr unsigned kFullDiskPauseMsMax = 100;
+
+bool write_all(int file, std::string_view bytes, std::uint64_t at) {
+  while (!bytes.empty()) {
+    const ssize_t written = pwrite(file, bytes.data(), bytes.size(), static_cast<off_t>(at));
+    if (written <= 0) return false;
+    bytes.remove_prefix(static_cast<std::size_t>(written));
+    at += static_cast<std::uint64_t>(written);
+  }
+  return true;
+}
 
 }  // namespace
 
@@ -52,23 +65,22 @@ void Writer::perform(const store::CreateFile& step) {
 
 void Writer::perform(const store::WriteBytes& step) {
   const int file = use(step.name, step);
-  std::uint64_t at = step.offset;
-  int retries_left = kFullDiskRetries;
-  const auto write = [&](std::string_view bytes) {
-    while (!bytes.empty()) {
-      const ssize_t written = pwrite(file, bytes.data(), bytes.size(), static_cast<off_t>(at));
-      // A write that lacks space has changed nothing, so it may be repeated, unlike a sync.
-      if (written < 0 && (errno == ENOSPC || errno == EDQUOT) && retries_left-- > 0) {
-        if (!remove_reserve(folder_)) std::this_thread::sleep_for(kFullDiskPause);
-        continue;
-      }
-      if (written <= 0) fail(step);
-      bytes.remove_prefix(static_cast<std::size_t>(written));
-      at += static_cast<std::uint64_t>(written);
-    }
-  };
-  write(step.bytes);
-  if (step.zeros > 0) write(std::string(step.zeros, '\0'));
+  const std::string zeros(step.zeros, '\0');
+  std::optional<std::chrono::steady_clock::time_point> full_since;
+  // A write that lacks space has damaged nothing, so it may be repeated, unlike a sync.
+  while (!write_all(file, step.bytes, step.offset) ||
+         !write_all(file, zeros, step.offset + step.bytes.size())) {
+    if (errno != ENOSPC && errno != EDQUOT) fail(step);
+    // Otherwise two boxes could each hold half of the space that either of them needs.
+    if (store::segment_of_new(step.name) && ftruncate(file, static_cast<off_t>(step.offset)) != 0)
+      fail(step);
+    if (remove_reserve(folder_)) continue;
+    const auto now = std::chrono::steady_clock::now();
+    if (!full_since) full_since = now;
+    if (now > *full_since + kFullDiskTimeout) fail(step);
+    std::this_thread::sleep_for(
+        std::chrono::milliseconds(std::random_device()() % kFullDiskPauseMsMax));
+  }
 }
 
 void Writer::perform(const store::SyncFile& step) {

@@ -164,11 +164,14 @@ void Purger::ask_for_release(GroupId group, BoxNumber caller) {
 
 /// The replicas take turns, so that their snapshots do not crowd out the journals.
 void Purger::choose() {
+  // Clients go on writing, so a purge takes no more than about half of the room before it frees it.
+  if (room_.leftover_bytes() > room_.bytes() && room_.fits_compaction())
+    return begin_compaction(State::Compacting);
   std::uint64_t needed = offer_room();
   if (needed == 0 && !goals_.empty()) return;
   if (goals_.empty() && !has_obsolete_values_ && purged_layout_ == box_.latest.version)
     return finish();
-  if (room_.garbage_bytes() && room_.fits_compaction()) return begin_compaction(State::Compacting);
+  if (room_.leftover_bytes() && room_.fits_compaction()) return begin_compaction(State::Compacting);
   const bool has_expired = wait_.has_expired(box_.now(), patience());
   // As a last resort, the obsolete values of ordinary writes may make room for a snapshot.
   if (const std::uint64_t least = SnapshotRoom::needed_for(0);
@@ -238,22 +241,22 @@ void Purger::await_snapshot() {
   } else if (replica->purge() == Replica::Purge::Abandoned) {
     goals_.at(snapshotting_).abandoned_bytes = replica->snapshot_bytes();
     wait_.give_way(box_.now());
-    if (room_.garbage_bytes() && room_.fits_compaction()) begin_compaction(State::Compacting);
+    if (room_.leftover_bytes() && room_.fits_compaction()) begin_compaction(State::Compacting);
   }
 }
 
 /// A crash or an ordinary snapshot may have left an unfinished one. On a disk with enough room, the
 /// store frees it in due course.
 void Purger::reclaim() {
-  const auto garbage = room_.garbage_bytes();
-  if (garbage && room_.fits_compaction() &&
-      room_.bytes() < SnapshotRoom::needed_for(state_bytes() + *garbage))
+  const auto leftover = room_.leftover_bytes();
+  if (leftover && room_.fits_compaction() &&
+      room_.bytes() < SnapshotRoom::needed_for(state_bytes() + *leftover))
     begin_compaction(State::Reclaiming);
 }
 
 void Purger::begin_compaction(State state) {
   state_ = state;
-  room_.clear_garbage();
+  room_.clear_leftovers();
   mark_ = box_.platform->written();
   is_compaction_begun_ = false;
   if (state == State::Reclaiming) return;

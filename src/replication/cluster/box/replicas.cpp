@@ -10,7 +10,7 @@ namespace ovid::cluster {
 void Replicas::recover() {
   for (ReplicaStore& store : read_replica_stores(*box_.platform)) {
     const GroupId group = store.manifest().group;
-    if (const auto bytes = store.discard_unfinished_snapshot()) room_.add_garbage(*bytes);
+    if (const auto bytes = store.discard_unfinished_snapshot()) room_.add_leftover(*bytes);
     if (group == 0)
       store.erase();  // it may hold a journal
     else

@@ -337,7 +337,7 @@ void Replica::write_snapshot(std::size_t bytes) {
   if (catch_up_.is_installing()) unload();
   if (!writes_for_purge()) return;
   purge_ = purge_ == Purge::Writing ? Purge::Written : Purge::None;
-  room_.add_garbage(snapshot_bytes());
+  room_.add_leftover(snapshot_bytes());
 }
 
 void Replica::watch_room(Running& run) {
@@ -345,12 +345,15 @@ void Replica::watch_room(Running& run) {
   if (catch_up_.is_storing() || room_.fits({run.snapshot_bytes, unwritten, writes_for_purge()}))
     return;
   box_.garbage.append(store_.abandon_snapshot());
-  if (unwritten < run.snapshot_bytes) room_.add_garbage(run.snapshot_bytes - unwritten);
+  if (unwritten < run.snapshot_bytes) room_.add_leftover(run.snapshot_bytes - unwritten);
   room_.shrink_reserve();
-  if (writes_for_purge())
+  if (writes_for_purge()) {
     purge_ = Purge::Abandoned;
-  else
-    run.snapshot_retry_at = box_.now() + box_.between(kSnapshotRetryDelay, 2 * kSnapshotRetryDelay);
+    return;
+  }
+  run.applier.note(base::Severity::Warning,
+                   "the disk has no room for a snapshot, so the log grows");
+  run.snapshot_retry_at = box_.now() + box_.between(kSnapshotRetryDelay, 2 * kSnapshotRetryDelay);
 }
 
 void Replica::receive(BoxNumber from, const Consensus& message) {

@@ -44,10 +44,10 @@ class SnapshotRoom {
   void tick();
 
   /// A snapshot has left about so many obsolete bytes in the store.
-  void add_garbage(std::uint64_t bytes) { garbage_bytes_ = garbage_bytes_.value_or(0) + bytes; }
-  /// Returns nullopt if no snapshot has left any since clear_garbage().
-  std::optional<std::uint64_t> garbage_bytes() const { return garbage_bytes_; }
-  void clear_garbage() { garbage_bytes_.reset(); }
+  void add_leftover(std::uint64_t bytes) { leftover_bytes_ = leftover_bytes_.value_or(0) + bytes; }
+  /// Returns nullopt if no snapshot has left any since clear_leftovers().
+  std::optional<std::uint64_t> leftover_bytes() const { return leftover_bytes_; }
+  void clear_leftovers() { leftover_bytes_.reset(); }
 
  private:
   /// Asks the disk once in each turn.
@@ -59,7 +59,7 @@ class SnapshotRoom {
   base::Time read_at_ = base::kNever;
   base::Time reserved_since_ = base::kNever;  // The first extension since the last release.
   bool is_reserve_in_use_ = false;            // Whether it was kept since the last tick.
-  std::optional<std::uint64_t> garbage_bytes_;
+  std::optional<std::uint64_t> leftover_bytes_;
 };
 
 }  // namespace ovid::cluster

@@ -3,6 +3,7 @@ import contextlib
 import shutil
 import signal
 import subprocess
+import threading
 import unittest
 
 from support import TIMEOUT, isolate, wait_until
@@ -109,6 +110,19 @@ class SharedDisk(unittest.TestCase):
             service.start_all()
             wait_until(lambda: service.log_bytes() < DATA_BYTES + 4 * MIB, "the compaction")
             self.assert_purges(service)
+
+    def test_a_write_waits_for_space_without_holding_a_part_of_it(self):
+        with SmallDisk(store_service("a")) as service:
+            service.load()
+            redis = service.redis("a")
+            service.leave_free(0)
+            threading.Timer(0.5, service.leave_free, [32 * MIB]).start()
+            for key in range(16):
+                self.assertEqual(redis("SET", f"k{key}", VALUE), "OK")
+            service.kill("a")
+            service.leave_free(len(VALUE) // 2)  # A start copies the last segment.
+            self.assertIn("No space left", service.run("run", service.file, "a").stderr)
+            self.assertGreater(shutil.disk_usage(service.disk).free, len(VALUE) // 4)
 
 
 if __name__ == "__main__":

@@ -26,6 +26,15 @@ OVID_SCENARIO(a_purge_of_many_shards_needs_room_for_one) {
   grid.check_values();
 }
 
+OVID_SCENARIO(a_purge_of_many_shards_leaves_room_for_clients) {
+  SharedDiskGrid grid("a", 16, 160);
+  grid.leave_free(140 * kMiB);
+  const std::uint64_t used = grid.volume.used_bytes();
+  for (grid.begin_purge(); !grid.has_purge_ended(); grid.run(10))
+    require(grid.volume.used_bytes() < used + 95 * kMiB, "the purge takes most of the room");
+  same(grid.await_purge(), "");
+}
+
 OVID_SCENARIO(many_boxes_wait_for_each_others_long_purges) {
   SharedDiskGrid grid("abcde", 4, 12);
   leave_room_for_one_snapshot(grid);
