@@ -43,6 +43,8 @@ CERTIFICATES = {
     "root.renewed": ("root.renewed", (-9, 900), AUTHORITY, "keyid", "root"),
     "with_serial": ("root", (-20, 70), SERVER, "keyid,issuer:always"),
     "of_renewed_root": ("root.renewed", (-1, 89), SERVER, "keyid,issuer:always"),
+    "only_serial": ("root", (-20, 70), SERVER, "issuer:always"),
+    "next_only_serial": ("root", (-1, 89), SERVER, "issuer:always"),
     "named": ("root", (-3, 87), "subjectAltName=DNS:api.shop.test"),
     "wildcard": ("root", (-1, 89), "subjectAltName=DNS:*.SHOP.test"),
     "client": ("root", (-1, 89), "subjectAltName=IP:127.0.0.1 -addext extendedKeyUsage=clientAuth")}
@@ -186,7 +188,7 @@ class Credentials(unittest.TestCase):
                     self.assertIn("install the certificate", plan)
 
     def test_a_trial_certificate_does_not_hide_a_fault_of_the_real_one(self):
-        for chain, reason in (("expired", "deploy a valid one"), ("of_lapsed lapsed", "a valid one"),
+        for chain, reason in (("expired", "a valid one"), ("of_lapsed lapsed", "a valid one"),
                               ("of_middle middle.next", "no certificate of its issuer")):
             with self.subTest(chain):
                 plan = self.plan(self.files("next_trial"), self.files(chain), "can-keep")
@@ -202,6 +204,7 @@ class Credentials(unittest.TestCase):
                                  ("of_middle middle", "of_next_middle middle", "an intermediate"),
                                  ("current", "of_next_root next_root next_root.crossed", "root"),
                                  ("with_serial", "of_renewed_root", "serial number"),
+                                 ("only_serial", "next_only_serial", "without key identifiers"),
                                  ("bare root", "bare_of_twin", "another key"),
                                  ("bare", "bare_of_twin root.twin", "another key"),
                                  ("bare", "bare_of_twin", "without key identifiers"),

@@ -118,7 +118,7 @@ IssuerMatch issuer_match(const Certificate& one, const Certificate& other,
     if (signs_one != other.is_signed_by(signer)) return IssuerMatch::OtherKey;
     if (signs_one) return IssuerMatch::Same;
   }
-  return has_ids || has_serials ? IssuerMatch::Same : IssuerMatch::UnknownKey;
+  return has_ids ? IssuerMatch::Same : IssuerMatch::UnknownKey;
 }
 
 /// Returns the best match between the issuers along the new chain and those of `wanted`, which is a

@@ -164,7 +164,7 @@ void Purger::ask_for_release(GroupId group, BoxNumber caller) {
 
 /// The replicas take turns, so that their snapshots do not crowd out the journals.
 void Purger::choose() {
-  // Clients go on writing, so a purge takes no more than about half of the room before it frees it.
+  // Clients go on writing, so a purge frees what it has taken once that exceeds what is left.
   if (room_.leftover_bytes() > room_.bytes() && room_.fits_compaction())
     return begin_compaction(State::Compacting);
   std::uint64_t needed = offer_room();

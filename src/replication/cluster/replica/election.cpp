@@ -59,7 +59,7 @@ Election::Survey Election::survey(const ReplicaStatus& own) const {
     const WorkerState worker = peer->code.worker;
     seen.has_worse_workers |= worker < own.code.worker;
     if (is_leaving(box_.up, box)) continue;
-    seen.best_workers = std::min(seen.best_workers, worker);
+    seen.best_workers = std::min(seen.best_workers, std::max(worker, WorkerState::Restarting));
     if (box_.up.at(box).disk >= box_.up.at(box_.self).disk) continue;
     is_healthier_ready |= peer->is_ready() && worker <= own.code.worker;
     if (peer->is_ready() || worker != WorkerState::Ready) ++healthier;  // Voting needs no worker.
@@ -94,7 +94,7 @@ bool Election::yields_to_better_disks(const ReplicaStatus& own, const Survey& se
 
 /// A worker that only restarts is no reason, because the call that has ended it would follow.
 bool Election::yields_to_better_workers(const ReplicaStatus& own, const Survey& seen) const {
-  return own.leads && own.code.worker > std::max(seen.best_workers, WorkerState::Restarting) &&
+  return own.leads && own.code.worker > seen.best_workers && own.applied > paxos::kFirstSlot &&
          seen.best_workers == best_workers_ &&
          box_.now() > best_workers_since_ + kWorkerStartSpread;
 }
@@ -174,7 +174,9 @@ bool Election::fills_vacancy(const ReplicaStatus& own, const Survey& seen) const
     if (is_new && seen.sees_all && peer.second.rank == 0) return false;
     // A peer that has just started may be about to report a higher priority.
     if (!peer.second.is_eligible()) return box_.now() > eligible_since_ + kTick / 2;
-    return priority == peer.second ? box_.self < peer.first : priority > peer.second;
+    if (priority != peer.second) return priority > peer.second;
+    return std::pair(own.code.worker, box_.self) <
+           std::pair(status_of(box_.up, peer.first, group_)->code.worker, peer.first);
   });
   return is_best || box_.now() >= defers_until_;
 }

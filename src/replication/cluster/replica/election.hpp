@@ -50,7 +50,7 @@ class Election {
     bool has_worse_workers = false;  // than an eligible peer
     bool has_worse_disk = false;     // than a majority of the voters, of which one is ready to lead
     base::Duration stall{};          // the longest that a voter reports
-    WorkerState best_workers = WorkerState::Unavailable;  // of the eligible peers that stay
+    WorkerState best_workers = WorkerState::Unavailable;  // of staying peers; at best Restarting
   };
   /// The owner of the highest ballot. While its box is down, no campaign starts before `until`.
   struct Awaited {

@@ -335,13 +335,14 @@ std::optional<Voters> Term::voters_for(const std::vector<BoxNumber>& boxes) cons
     ready += is_ready ? 1 : 0;
   }
   if (!can_any_lead(box_.up, group_, boxes, applier_.code().version)) return std::nullopt;
-  if (await_workers(box_.up, group_, boxes, applier_.code().version)) return std::nullopt;
   return 2 * ready > boxes.size() ? std::optional(voters) : std::nullopt;
 }
 
 void Term::review_voters() {
   const Voters& present = applier_.position().voters;
   auto wanted = voters_for(applier_.plan().boxes);
+  if (await_workers(box_.up, group_, applier_.plan().boxes, applier_.code().version))
+    wanted.reset();
   if (!wanted) wanted = voters_for(boxes_of(present));  // lost disks are replaced meanwhile
   if (!wanted || *wanted == present) return;
   base::check(!wanted->empty() && applier_.settled(), "voters change only in a settled epoch");
@@ -470,7 +471,7 @@ void Term::propose_due_timers() {
 }
 
 void Term::add_own_entries() {
-  for (; !delayed_.empty() && !is_connecting(); delayed_.pop_back()) {
+  for (; !delayed_.empty() && !postponed_at_ && !is_connecting(); delayed_.pop_back()) {
     pending_.push_front(std::move(delayed_.back()));
     timekeeper_.expect_step();
   }

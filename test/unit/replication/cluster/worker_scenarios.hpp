@@ -73,6 +73,27 @@ OVID_SCENARIO(a_box_leads_although_no_worker_starts_and_yields_to_the_first_that
   require(comes_to_lead(grid, 'b', 3), "the only box with a task worker does not lead");
 }
 
+OVID_SCENARIO(a_draining_box_with_workers_leads_before_one_without) {
+  WorkerGrid grid;
+  grid.place("abcde", 5);
+  grid.add_slow_boxes("de");
+  grid.set("b", WorkerState::Unavailable);
+  grid['c'].supervisor->drain();
+  grid.run(100);
+  grid.kill("a");
+  require(!comes_to_lead(grid, 'b', 1) && grid.status('c').leads, "the wrong box leads");
+}
+
+OVID_SCENARIO(a_leader_without_a_worker_yields_to_one_that_keeps_restarting) {
+  WorkerGrid grid;
+  grid.set("abc", WorkerState::Unavailable);
+  for (int i = 0; i < 20; ++i) {
+    grid.set("c", WorkerState::Ready);
+    grid.set("c", WorkerState::Restarting);
+  }
+  require(grid.status('c').leads, "the box without a worker still leads");
+}
+
 OVID_SCENARIO(leadership_moves_as_usual_if_no_box_has_a_task_worker) {
   WorkerGrid grid;
   grid.set("abc", WorkerState::WithoutTasks);
