@@ -118,7 +118,12 @@ StatusJson box_status(const Survey& survey, const net::Member& box, StatusProble
              "Stop the box, move its directory aside, and start it empty.");
     else if (!unconnected.empty())
       report(fmt::format("not connected to {}", fmt::join(unconnected, ", ")),
-             "Allow connections in both directions; `ovid doctor` examines them.");
+             reply.layout.version < survey.layout.version &&
+                     unconnected.size() + 1 == survey.replies.size()
+                 ? "Allow connections in both directions; `ovid doctor` examines them. If the box "
+                   "has missed a change of its peers' keys, restart it with the applied file and "
+                   "--trust-local-keys."
+                 : "Allow connections in both directions; `ovid doctor` examines them.");
   } else if (!survey.replies.empty()) {
     const std::string why = cluster::exit_reason(survey.layout, survey.reports, box.name);
     report(survey.errors.at(box.name) + (why.empty() ? "" : "; " + why),

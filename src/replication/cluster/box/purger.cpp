@@ -179,7 +179,7 @@ void Purger::choose() {
     if (has_expired ? room_.extend_reserve() : claim_room()) begin_compaction(State::Compacting);
     return;
   }
-  needed = std::max(needed, SnapshotRoom::needed_for(0));
+  needed = std::max(needed, SnapshotRoom::advised_for(0));
   wait_.record_shortage(room_.bytes(), box_.now());
   if (!has_expired) return;
   obstacle_ = fmt::format("its disk needs {} MiB of free space", (needed >> 20) + 1);
@@ -201,10 +201,10 @@ std::uint64_t Purger::offer_room() {
       goals_.erase(group);
       continue;
     }
-    const std::uint64_t needed = SnapshotRoom::needed_for(
-        std::max(replica->applier()->state_bytes(), goals_.at(group).abandoned_bytes));
-    largest = std::max(largest, needed);
-    if (room_.bytes() < needed || wait_.is_exhausted()) continue;
+    const std::uint64_t bytes =
+        std::max(replica->applier()->state_bytes(), goals_.at(group).abandoned_bytes);
+    largest = std::max(largest, SnapshotRoom::advised_for(bytes));
+    if (room_.bytes() < SnapshotRoom::needed_for(bytes) || wait_.is_exhausted()) continue;
     if (!claim_room()) return 0;
     replica->begin_purge();
     state_ = State::Snapshotting;

@@ -13,19 +13,16 @@ namespace ovid::cluster {
 /// It serves one step of a purge, such as the snapshot of one replica, and always expires.
 class RoomWait {
  public:
-  /// The room is too small. The wait lasts while it keeps reaching new lows or highs, as it does
+  /// The room is too small. The wait lasts while it keeps changing, as it does
   /// during another purge. So it does while clients fill the disk, which is why it has a limit.
   void record_shortage(std::uint64_t room, base::Time now) {
     constexpr std::uint64_t kChangeBytesMin = std::uint64_t{4} << 20;
     must_draw_ = true;
-    if (short_since_ == base::kNever) {
+    if (short_since_ == base::kNever)
       short_since_ = now;
-      low_ = high_ = room;
-    } else if (room + kChangeBytesMin > low_ && room < high_ + kChangeBytesMin) {
+    else if (std::max(room, room_) - std::min(room, room_) < kChangeBytesMin)
       return;
-    }
-    low_ = std::min(low_, room);
-    high_ = std::max(high_, room);
+    room_ = room;
     changed_at_ = now;
   }
   /// Leaves the room to others for long enough that they see it.
@@ -61,9 +58,8 @@ class RoomWait {
   static constexpr int kRetriesMax = 24;
 
   base::Time short_since_ = base::kNever;  // The first shortage since the room last sufficed.
-  base::Time changed_at_{};                // The time of the last new low or high.
-  std::uint64_t low_ = 0;
-  std::uint64_t high_ = 0;
+  base::Time changed_at_{};                // The time of the last change.
+  std::uint64_t room_ = 0;                 // The room at that time.
   bool must_draw_ = false;
   base::Time draw_at_{};
   int retries_ = 0;

@@ -35,6 +35,10 @@ std::uint64_t SnapshotRoom::bytes() {
 }
 
 std::uint64_t SnapshotRoom::needed_for(std::uint64_t snapshot_bytes) {
+  return snapshot_bytes + snapshot_bytes / 3 + kReserveBytes + kReserveStepBytesMin / 4;
+}
+
+std::uint64_t SnapshotRoom::advised_for(std::uint64_t snapshot_bytes) {
   return snapshot_bytes + snapshot_bytes / 2 + kReserveBytes + kReserveStepBytesMin;
 }
 

@@ -30,6 +30,8 @@ class SnapshotRoom {
   std::uint64_t bytes();
   /// Returns the room that a purge needs to begin a snapshot of this size.
   static std::uint64_t needed_for(std::uint64_t snapshot_bytes);
+  /// Returns the room that the manual asks for. The excess is for what others write meanwhile.
+  static std::uint64_t advised_for(std::uint64_t snapshot_bytes);
   /// Returns whether the rest of a snapshot fits, with a margin.
   bool fits(const Snapshot& snapshot);
   bool fits_compaction();

@@ -136,6 +136,20 @@ class Replacement(Case):
         self.logs("c", "that it endorses")
         self.assertTrue(self.rejects("c", "old/box-b.key_secret"))
 
+    def test_status_names_the_remedy_if_the_flag_is_removed_too_early(self):
+        self.found()
+        self.lose("bc")
+        self.restart("a", FLAG)
+        self.grid.start("b", "c")
+        self.await_connections()
+        self.grid.check("restore", self.grid.file, "kv", "backup", "--delete-data")
+        self.restart("a")
+        self.grid.run("apply", self.grid.file, "--yes")
+        wait_until(lambda: "the applied file and " + FLAG in " ".join(
+            self.grid.run("status", self.grid.file).stdout.split()), "the remedy")
+        self.restart("a", FLAG)
+        self.grid.wait_healthy()
+
     def test_an_endorsement_ends_with_the_flag(self):
         self.found()
         self.keys("--rotate", "b")

@@ -69,8 +69,8 @@ class SmallDisk(Service):
 
 class SharedDisk(unittest.TestCase):
     def assert_purges(self, service, shards=1):
-        """The disk has the room that the manual asks for, and a little for uneven shards."""
-        service.leave_free(DATA_BYTES // shards * 3 // 2 + 28 * MIB)
+        """The disk has the room that the manual asks for."""
+        service.leave_free(DATA_BYTES // shards * 3 // 2 + 24 * MIB)
         service.check("purge", service.file)
         self.assertTrue(all(box.poll() is None for box in service.processes.values()))
         self.assertEqual([path for path in service.disk.rglob("*")

@@ -7,9 +7,9 @@
 
 namespace ovid::test::scenarios {
 
-/// The room that docs/operating/erasing.md asks for, and a little for the journals.
+/// The room that docs/operating/erasing.md asks for.
 inline void leave_room_for_one_snapshot(SharedDiskGrid& grid) {
-  grid.leave_free(grid.replica_bytes() * 3 / 2 + 25 * kMiB);
+  grid.leave_free(grid.replica_bytes() * 3 / 2 + 24 * kMiB);
 }
 
 OVID_SCENARIO(boxes_that_share_a_disk_are_purged_in_turn) {
