@@ -151,7 +151,7 @@ OVID_SCENARIO(purges_of_a_shared_disk_survive_crashes_and_writes) {
       const std::uint64_t first = grid.below(3);
       const std::string boxes = std::string("abc").substr(first, 1 + grid.below(3));
       grid.crash(boxes, grid.below(2) == 0);
-      grid.start(boxes);
+      grid.restart(boxes);
       grid.run(3000);
       grid.await_purge();
     }

@@ -103,6 +103,15 @@ class SharedDiskGrid : public ProbeGrid {
       stores_.erase(box);
     }
   }
+  /// Starts the boxes at once. Like a real one, each waits up to 3 s for room for its last segment.
+  void restart(std::string boxes) {
+    for (int ms = 0; !boxes.empty(); ms += 10, run(10))
+      std::erase_if(boxes, [&](char box) {
+        if (ms < 3000 && volume.free_bytes() + reserves_[box] < 9 * kMiB) return false;
+        start({&box, 1});
+        return true;
+      });
+  }
 
  private:
   static constexpr std::uint64_t kValueBytes = 256 << 10;
