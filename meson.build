@@ -3,15 +3,22 @@ project('ovid', 'cpp',
   license: 'MIT',
   meson_version: '>=1.0.0',
   default_options: [
-    'cpp_std=c++20', 'optimization=2', 'debug=false', 'warning_level=3', 'b_ndebug=false',
+    'optimization=2', 'debug=false', 'warning_level=3', 'b_ndebug=false',
     'strip=true',  # on installation
     'unity=on', 'unity_size=1000',  # one translation unit per target; see src/meson.build
   ])
 
+cpp = meson.get_compiler('cpp')
+if not cpp.version().version_compare(cpp.get_id() == 'gcc' ? '>=16' : '>=22')
+  error('Ovid needs GCC 16 or Clang 22, or later, but the compiler is @0@ @1@. See docs/start/install.md.'
+    .format(cpp.get_id(), cpp.version()))
+endif
+# Debian 12's Meson has no such cpp_std, and warns about the spelling -std.
+add_project_arguments('--std=c++23', language: 'cpp')
+
 # Warnings depend on the compiler and its flags, so they are errors only for the combination that
 # CI tests. Deciding that here lets ./demo and ./check share a build. Opt out: -Dcpp_args=-Wno-error.
-cpp = meson.get_compiler('cpp')
-if (cpp.get_id() == 'gcc' and cpp.version() == '12.2.0' and host_machine.cpu_family() == 'x86_64'
+if (cpp.get_id() == 'gcc' and cpp.version() == '16.2.0' and host_machine.cpu_family() == 'x86_64'
     and get_option('optimization') == '2' and get_option('b_sanitize') == 'none'
     and get_option('cpp_args').length() == 0 and not meson.is_subproject())
   add_project_arguments('--warn-error', language: 'cpp')  # Meson warns about the spelling -Werror

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Every public header compiles on its own; with OVID_LONG=1, every private header too.
+"""Every public header compiles on its own as C++20; with OVID_LONG=1, every private header too.
 
 usage: headers.py [COMPILER [FLAG...]]
 """
@@ -20,7 +20,7 @@ def library_flags(module: str) -> List[str]:
 
 def check(root: pathlib.Path, compiler: Sequence[str] = ("c++",), private: bool = False
           ) -> List[Finding]:
-    flags = ["-Isrc", *library_flags("lua5.1"), *library_flags("python3")] if private else []
+    flags = ["-std=c++23", "-Isrc", *library_flags("lua5.1"), *library_flags("python3")]
 
     def finding(path: pathlib.Path) -> Optional[Finding]:
         header = name(root, path)
@@ -30,7 +30,7 @@ def check(root: pathlib.Path, compiler: Sequence[str] = ("c++",), private: bool 
         if not public and not private:
             return None
         done = subprocess.run(
-            [*compiler, "-std=c++20", "-fsyntax-only", "-Iinclude", *([] if public else flags),
+            [*compiler, "-fsyntax-only", "-Iinclude", *(["-std=c++20"] if public else flags),
              "-x", "c++", "-"], input=f'#include "{header}"\n', cwd=root, errors="replace",
             stderr=subprocess.PIPE, check=False)
         if done.returncode == 0:

@@ -63,9 +63,9 @@ class LintTest(unittest.TestCase):
 
     def test_a_unit_that_has_passed_is_checked_again_only_if_an_input_changes(self):
         runs = self.scratch / "runs"
-        self.write("../clang-tidy",
-                   f'#!/bin/sh\necho >>{runs}\nexec {shutil.which("clang-tidy")} "$@"\n')
-        (self.scratch / "clang-tidy").chmod(0o755)
+        self.write("../clang-tidy-22",
+                   f'#!/bin/sh\necho >>{runs}\nexec {shutil.which("clang-tidy-22")} "$@"\n')
+        (self.scratch / "clang-tidy-22").chmod(0o755)
         self.environment["PATH"] = f"{self.scratch}:{os.environ['PATH']}"
         self.write("src/new.cpp", '#include "other.hpp"\nbool c(int x) { return x == OTHER; }\n')
         self.write("src/other.hpp", "#define OTHER 1\n")

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <csignal>
+#include <utility>
 
 #include <sys/socket.h>
 #include <sys/syscall.h>
@@ -98,9 +99,9 @@ void reenter_call(Thread& thread) {
 }
 
 void follow_call(Thread& thread, std::optional<int> reported) {
-  for (std::optional<int> status = reported; thread.wait == Thread::Wait::Kernel; status.reset()) {
+  for (bool is_reported = reported.has_value(); thread.wait == Thread::Wait::Kernel;) {
     base::check(!thread.parts.empty(), "a thread in the kernel executes a call");
-    if (!status) status = await_stop_or_sleep(thread);
+    const auto status = std::exchange(is_reported, false) ? reported : await_stop_or_sleep(thread);
     if (!status) return;
     const auto result = static_cast<long>(thread.current_registers().rax);
     if (*status >> 16 == 0 && WSTOPSIG(*status) != (SIGTRAP | 0x80)) {
