@@ -2,28 +2,11 @@
 # python/lab/checkout.sh (it sets `repo`) and build_folder.sh first. Sourced, not run.
 # shellcheck shell=dash disable=SC2154
 
-# packages <section>...: `<package> <what it provides>` for all of these sections of packages.txt,
-# with the clang of `number`.
+# packages <section>...: `<package> <what it provides>` for all of these sections of packages.txt.
 packages() {
-    awk -v wanted=" $* " -v number="$number" '
+    awk -v wanted=" $* " '
         /^# \[/ { here = index(wanted, " " substr($2, 2, length($2) - 2) " ") }
-        /^[^#]/ && here {
-            sub(/#/, "")
-            if (sub(/ 14\.\.19/, "")) gsub(/14/, number)
-            print $1, $2
-        }' "$repo/packages.txt" </dev/null
-}
-
-# clang_number: that of the clang that can fuzz here, or else of what `clang` is here, or else 14.
-clang_number() {
-    for number in 14 15 16 17 18 19; do
-        has_package "clang-$number" && has_package "libclang-rt-$number-dev" || continue
-        echo $number
-        return
-    done
-    number=$(LC_ALL=C apt-cache depends clang 2>/dev/null |
-        sed -n 's/.*Depends: clang-\(1[4-9]\)$/\1/p')
-    echo "${number:-14}"
+        /^[^#]/ && here { sub(/#/, ""); print $1, $2 }' "$repo/packages.txt" </dev/null
 }
 
 # has_package <package>: whether dpkg knows it as installed.
@@ -71,7 +54,7 @@ install_packages() {
             "the equivalents of packages.txt."
         return 0
     fi
-    needed='' optional='' number=$(clang_number)
+    needed='' optional=''
     for section; do
         case $section in
         features | optional | extended) optional="$optional $(missing_packages "$section")" ;;
@@ -126,10 +109,10 @@ install_for_stages() {
 # build_with_clang <arguments of build_folder>: prefers clang, which has other warnings than g++,
 # and compiles with sanitizers in half the time.
 build_with_clang() {
-    number=$(clang_number) launcher=
-    if command -v "clang++-$number" >/dev/null && has_package "libclang-rt-$number-dev"; then
+    launcher=
+    if command -v clang++-22 >/dev/null && has_package libclang-rt-22-dev; then
         ! command -v ccache >/dev/null || launcher='ccache '
-        export CC="${launcher}clang-$number" CXX="${launcher}clang++-$number"
+        export CC="${launcher}clang-22" CXX="${launcher}clang++-22"
     fi
     build_folder "$@"
 }

@@ -76,7 +76,7 @@ class PackagesTest(CommandsTest):
 
 
 class OptionalPackagesTest(CommandsTest):
-    OPTIONAL = ("iproute2", "clang-format-14", "clang-14", "libclang-rt-14-dev", "gnuplot-nox",
+    OPTIONAL = ("iproute2", "clang-format-14", "clang-22", "libclang-rt-22-dev", "gnuplot-nox",
                 "tshark")
 
     def not_root(self) -> None:
@@ -142,26 +142,13 @@ class OptionalPackagesTest(CommandsTest):
         self.tool("pkg-config", '#!/bin/sh\n[ "$*" = "--exists libzmq" ]\n')
         self.assertIn("Packages: all installed.\n", self.run_command("demo"))
 
-    def test_any_version_of_clang_is_enough(self) -> None:
-        for number in (15, 18, 19):
-            self.lack("clang-14", "libclang-rt-14-dev")
-            with (self.tools / "installed").open("a") as text:
-                text.write(f"clang-{number}\nlibclang-rt-{number}-dev\n")
-            self.assertIn("Packages: all installed.\n", self.run_command("check", "build"))
-        self.not_root()
-        self.lack("clang-14")
-        with (self.tools / "installed").open("a") as text:
-            text.write("clang-15\n")
-        self.assertIn("without clang-14 (optional)", self.run_command("check", "build"))
-
-    def test_where_the_distribution_has_others_those_are_installed(self) -> None:
+    def test_what_the_distribution_lacks_is_left_out(self) -> None:
         self.lack(*self.OPTIONAL)
-        self.write("unknown", "clang-format-14", "clang-14", "libclang-rt-14-dev")
-        self.write("clang", "19")
+        self.write("unknown", "clang-format-14")
         self.assertIn("continuing without clang-format-14 (optional).\n",
                       self.run_command("check", "build"))
         self.assertRegex(self.apt_calls()[1],
-                         "iproute2 clang-19 libclang-rt-19-dev gnuplot-nox tshark$")
+                         "iproute2 clang-22 libclang-rt-22-dev gnuplot-nox tshark$")
         self.run_command("check", "build")
         self.assertEqual(self.apt_calls(), [])
 

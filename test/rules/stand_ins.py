@@ -44,7 +44,6 @@ policy*) shift && for package; do
     grep -qxF "$package" "$TOOLS/unknown" && candidate='(none)' || candidate=1
     printf '%s:\\n  Installed: (none)\\n  Candidate: %s\\n' "$package" "$candidate"
     done ;;
-depends*) echo "  Depends: clang-$(cat "$TOOLS/clang")" ;;
 esac
 """
 SUDO = """#!/bin/sh
@@ -106,7 +105,6 @@ class CommandsTest(unittest.TestCase):
         self.write("installed", *self.listed)
         for name in ("unknown", "refused"):
             self.write(name)
-        self.write("clang", "14")
 
     def tool(self, name: str, text: str) -> None:
         (self.tools / name).unlink(missing_ok=True)  # may be a link to the real program

@@ -67,13 +67,13 @@ class CheckTest(CommandsTest):
 
     def test_only_the_sanitizers_use_clang_and_both_builds_share_ccache(self) -> None:
         self.tool("ccache", "#!/bin/sh\n")
-        self.tool("clang++-14", "#!/bin/sh\n")
+        self.tool("clang++-22", "#!/bin/sh\n")
         self.tool("ninja", '#!/bin/sh\necho "ninja $2 $CCACHE_BASEDIR $CXX" >>"$TOOLS/calls"\n')
         self.run_command("check", "sanitizers", "quick-unit")
         calls = self.calls()
         self.assertEqual([call for call in calls if call.startswith("ninja")],
                          [f"ninja build {self.checkout} ",  # Meson finds ccache by itself.
-                          f"ninja build-asan {self.checkout} ccache clang++-14"])
+                          f"ninja build-asan {self.checkout} ccache clang++-22"])
         self.assertRegex(calls[-3], "^meson setup build-asan .*-Db_sanitize=address,undefined")
 
     def test_wrong_arguments_are_reported_before_anything_is_installed(self) -> None:
