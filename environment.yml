@@ -4,14 +4,14 @@
 #   micromamba activate ovid
 #   ./demo && ./check
 #
-# No version is pinned. conda-forge has no lua-cjson, so this build's store runs no scripts.
+# conda-forge has no lua-cjson, so this build's store runs no scripts.
 name: ovid
 channels:
   - conda-forge
   - nodefaults
 dependencies:
   # ./demo
-  - gxx
+  - gxx >=16
   - binutils
   - meson
   - ninja
@@ -41,5 +41,6 @@ dependencies:
   - curl
   - git
   - pytest
+  - pyzmq
   - redis-server  # has redis-cli
   - redis-py

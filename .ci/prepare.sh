@@ -43,8 +43,9 @@ can_be_had() {
 
 # install_packages <section>...: asks for what is missing of these sections, as root or through
 # sudo; touches nothing else. False if something is still missing, except from [features],
-# [optional] and [extended]: that is named.
+# [optional] and [extended]: that is named. No package has the compiler, so that is checked first.
 install_packages() {
+    check_compiler || return 1
     if in_conda_environment; then
         echo "Packages: using those of the environment $CONDA_PREFIX."
         return 0

@@ -41,6 +41,31 @@ had_other_compiler() {
         [ "$compiler" != "$(command -v c++)" ]
 }
 
+# had_old_compiler <folder>: whether it was set up with a compiler that meson.build refuses. Meson
+# would remember that version, also once the command has become a newer one.
+had_old_compiler() {
+    text=$(cat "$1/meson-info/intro-compilers.json" 2>/dev/null)
+    version=${text#*\"version\": \"}
+    case $text in
+    *'"id": "gcc"'*) [ "${version%%.*}" -lt 16 ] ;;
+    *'"id": "clang"'*) [ "${version%%.*}" -lt 22 ] ;;
+    *) return 1 ;;
+    esac
+}
+
+# check_compiler: false, with a message, if build/ has to be set up and meson.build would refuse the
+# compiler. This needs none of the packages.
+check_compiler() {
+    if [ -f "$repo/build/build.ninja" ] && ! reason_to_renew "$repo/build"; then return 0; fi
+    # shellcheck disable=SC2086 # CXX may have arguments
+    printf '#if __GNUC__ < 16 && __clang_major__ < 22\n#error\n#endif\n' |
+        ${CXX:-c++} -E -x c++ - >/dev/null 2>&1 && return
+    # shellcheck disable=SC2086
+    found=$(${CXX:-c++} -dumpversion 2>/dev/null) && found="version $found" || found=missing
+    tell "Ovid needs GCC 16 or Clang 22, or later, but ${CXX:-c++} is $found. Set CXX to such a compiler, or use the environment of environment.yml, which has one; see docs/start/install.md"
+    return 1
+}
+
 # reason_to_renew <folder>: sets `reason` and is true if Meson or ninja would fail in this folder or
 # build another checkout.
 reason_to_renew() {
@@ -49,6 +74,8 @@ reason_to_renew() {
         reason="is a dangling symlink"
     elif [ -f "$1/meson-info/meson-info.json" ] && ! is_ours "$1"; then
         reason="was set up elsewhere (${source:-location unknown})"
+    elif had_old_compiler "$1"; then
+        reason="was set up with a compiler that is too old"
     elif in_conda_environment && had_other_compiler "$1"; then
         reason="was set up outside the environment $CONDA_PREFIX"
     elif [ -e "$1/meson-private" ] || [ -e "$1/build.ninja" ]; then

@@ -1,4 +1,5 @@
 """Which packages check and demo install, and which they do without; with a stand-in for apt-get."""
+import json
 import sys
 import unittest
 
@@ -14,16 +15,16 @@ class PackagesTest(CommandsTest):
         self.assertEqual(self.apt_calls(), [])
 
     def test_what_is_missing_is_installed_and_nothing_else(self) -> None:
-        self.lack("meson", "g++")
-        self.assertIn("installing g++ meson", self.run_command("demo"))
+        self.lack("meson", "libfmt-dev")
+        self.assertIn("installing meson libfmt-dev", self.run_command("demo"))
         update, install = self.apt_calls()
         self.assertRegex(update, r"^apt-get noninteractive .* update$")
-        self.assertRegex(install, r" install -y --no-install-recommends g\+\+ meson$")
+        self.assertRegex(install, r" install -y --no-install-recommends meson libfmt-dev$")
         self.run_command("demo")
         self.assertEqual(self.apt_calls(), [])
 
     def test_a_failure_is_tried_once_more(self) -> None:
-        self.write("installed", "g++")
+        self.write("installed", "meson")
         self.write("failures", "first")
         self.run_command("demo")
         self.assertEqual(len(self.apt_calls()), 4)
@@ -40,7 +41,7 @@ class PackagesTest(CommandsTest):
 
     def test_others_than_root_go_through_sudo(self) -> None:
         self.tool("id", "#!/bin/sh\necho 1000\n")
-        self.write("installed", "g++")
+        self.write("installed", "meson")
         self.run_command("demo")
         self.assertEqual([call.split()[0] for call in self.apt_calls()],
                          ["sudo", "apt-get"] * 2)
@@ -67,12 +68,43 @@ class PackagesTest(CommandsTest):
         self.assertIn("installing libfmt-dev", self.run_command("demo", **active))
         self.calls()
         self.lack("libfmt-dev")
-        (prefix / "bin/c++").touch(0o755)
+        (prefix / "bin/c++").symlink_to(self.tools / "c++")
         self.assertIn("set up outside the environment", self.run_command("demo", **active))
         output = self.run_command("check", **active)
         self.assertIn(f"using those of the environment {prefix}", output)
         self.assertNotIn("set up outside", output)
         self.assertEqual(self.apt_calls(), [])
+
+
+class CompilerTest(CommandsTest):
+    def assert_refused(self, found: str) -> None:
+        for name in ("demo", "check", "python/build"):
+            self.assertRegex(self.run_command(name, status=1),
+                             rf"needs GCC 16 .* c\+\+ is {found}\. .*environment\.yml")
+        self.assertEqual(self.calls(), [])
+
+    def test_an_old_or_missing_one_is_reported_before_anything_is_installed(self) -> None:
+        self.lack("libfmt-dev")
+        self.compiler("c++", gcc=15)
+        self.assert_refused("version 15")
+        self.compiler("c++", clang=21)
+        self.assert_refused("version 21")
+        (self.tools / "c++").unlink()
+        self.assert_refused("missing")
+
+    def test_cxx_is_needed_only_to_set_the_build_up(self) -> None:
+        self.compiler("c++", gcc=12)
+        self.compiler("other", clang=22)
+        self.run_command("demo", CXX="env other")
+        self.run_command("demo")
+
+    def test_a_build_of_an_old_one_is_set_up_again(self) -> None:
+        self.run_command("demo")
+        for name, version, is_old in (("gcc", "16.2.0", False), ("clang", "22.1.8", False),
+                                      ("gcc", "12.2.0", True), ("clang", "19.1.7", True)):
+            (self.checkout / "build/meson-info/intro-compilers.json").write_text(
+                json.dumps({"host": {"cpp": {"id": name, "version": version}}}))
+            self.assertEqual("too old; reconfiguring" in self.run_command("demo"), is_old)
 
 
 class OptionalPackagesTest(CommandsTest):
@@ -137,8 +169,7 @@ class OptionalPackagesTest(CommandsTest):
 
     def test_what_a_package_provides_is_enough(self) -> None:
         self.not_root()
-        self.write("installed", *(set(self.listed) - {"meson", "g++", "libzmq3-dev"}))
-        self.tool("c++", "#!/bin/sh\n")
+        self.write("installed", *(set(self.listed) - {"meson", "libzmq3-dev"}))
         self.tool("pkg-config", '#!/bin/sh\n[ "$*" = "--exists libzmq" ]\n')
         self.assertIn("Packages: all installed.\n", self.run_command("demo"))
 

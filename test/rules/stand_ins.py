@@ -2,8 +2,10 @@
 
 PATH leads to the stand-ins and to the few real programs that are named here, and nowhere else.
 """
+import os
 import pathlib
 import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -100,6 +102,7 @@ class CommandsTest(unittest.TestCase):
                            ("id", "#!/bin/sh\necho 0\n"),
                            ("python3", PYTHON)):
             self.tool(name, text)
+        self.compiler("c++", gcc=16)
         listed = (REPOSITORY / "packages.txt").read_text().splitlines()
         self.listed = [line.split()[0] for line in listed if re.match(r"[^#\s]", line)]
         self.write("installed", *self.listed)
@@ -110,6 +113,12 @@ class CommandsTest(unittest.TestCase):
         (self.tools / name).unlink(missing_ok=True)  # may be a link to the real program
         (self.tools / name).write_text(text)
         (self.tools / name).chmod(0o755)
+
+    def compiler(self, name: str, gcc: int = 4, clang: int = 0) -> None:
+        """The real preprocessor, which claims to be of another version."""
+        self.tool(name, f'#!/bin/sh\n[ "$1" != -dumpversion ] || {{ echo {clang or gcc}; exit; }}\n'
+                        f'PATH={shlex.quote(os.environ["PATH"])} exec c++ -undef -w '
+                        f'-D__GNUC__={gcc} -D__clang_major__={clang} "$@"\n')
 
     def lack(self, *packages: str) -> None:
         """None of them is installed, nor is the program of that name there."""
