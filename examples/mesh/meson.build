@@ -1,4 +1,5 @@
-project('mesh-examples', 'cpp', default_options: ['cpp_std=c++20', 'buildtype=release'])
+project('mesh-examples', 'cpp', default_options: ['buildtype=release'])
+add_project_arguments('-std=c++23', language: 'cpp')  # Older Meson has no such cpp_std.
 # This takes the installed library, or else a checkout of Ovid in subprojects/ovid.
 mesh = dependency('ovid-mesh', fallback: 'ovid')
 executable('mesh-chat', 'chat.cpp', dependencies: mesh)

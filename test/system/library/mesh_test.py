@@ -29,6 +29,11 @@ int main() {
 """
 
 
+def cmake_version():
+    found = re.match(r"cmake version (\d+)\.(\d+)", subprocess.getoutput("cmake --version"))
+    return tuple(map(int, found.groups())) if found else ()
+
+
 class MeshCase(Case):
     def start(self, *command, **options):
         return self.own(Process(command, stdin=subprocess.PIPE, bufsize=0, **options))
@@ -111,7 +116,8 @@ class VentilatorTest(MeshCase):
 @unittest.skipUnless(shutil.which("cmake"), "needs cmake")
 class PackageTest(MeshCase):
     def configure(self, *lines):
-        """Returns the messages of a CMake project that sees only the packages of this build."""
+        """Returns the messages of a CMake project that sees only the packages of this build. It has
+        old policies, as the existing projects of users do."""
         (self.directory / "CMakeLists.txt").write_text("\n".join(
             ["cmake_minimum_required(VERSION 3.19)", "project(user NONE)", *lines, ""]))
         return re.findall(r"-- says (.*)", self.shell("rm -rf out; cmake -S . -B out"))
@@ -152,7 +158,7 @@ class InstalledTest(MeshCase):
 
     def test_pkg_config_builds_the_example_of_the_manual(self):
         (self.directory / "hello.cpp").write_text(HELLO)
-        self.shell("c++ -std=c++20 -Wall -Wextra -Werror hello.cpp -o hello $(pkg-config "
+        self.shell("c++ -std=c++23 -Wall -Wextra -Werror hello.cpp -o hello $(pkg-config "
                    f"--define-variable=prefix={self.prefix} --cflags --libs ovid-mesh)",
                    PKG_CONFIG_PATH=self.lib / "pkgconfig")
         nodes = [self.start(self.directory / "hello", id, env={"LD_LIBRARY_PATH": self.lib})
@@ -162,12 +168,12 @@ class InstalledTest(MeshCase):
 
     def test_a_program_needs_only_cpp_17(self):
         (self.directory / "old.cpp").write_text(CPP_17_PROGRAM)
-        for compiler in filter(shutil.which, ("c++", "clang++")):
+        for compiler in filter(shutil.which, ("c++", "clang++-22")):
             self.shell(f"{compiler} -std=c++17 -Wall -Wextra -pedantic -Werror old.cpp -o old "
                        f"-I{self.prefix}/include -L{self.lib} -lovid-mesh; ./old",
                        LD_LIBRARY_PATH=self.lib)
 
-    @unittest.skipUnless(shutil.which("cmake"), "needs cmake")
+    @unittest.skipUnless(cmake_version() >= (4, 4), "needs CMake 4.4")
     def test_cmake_finds_both_libraries(self):
         shutil.copytree(ROOT / "examples/mesh", self.directory / "project")
         with (self.directory / "project/CMakeLists.txt").open("a") as file:

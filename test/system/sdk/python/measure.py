@@ -72,7 +72,7 @@ def main():
     os.environ["PYTHONPATH"] = f"{options.build}/src/python"
     with tempfile.TemporaryDirectory(prefix="ovid-measure-") as directory:
         cpp, python = pathlib.Path(directory, "tickets"), pathlib.Path(directory, "ovid")
-        subprocess.run(["c++", "-std=c++20", "-O2", f"-I{ROOT}/include", "-o", cpp,
+        subprocess.run(["c++", "-std=c++23", "-O2", f"-I{ROOT}/include", "-o", cpp,
                         EXAMPLES / "tickets/main.cpp", f"-L{options.build}/share", "-lovid",
                         f"-Wl,-rpath,{options.build}/share"], check=True)
         python.write_text(f'#!/bin/sh\nexec "{sys.executable}" -m ovid "$@"\n')
