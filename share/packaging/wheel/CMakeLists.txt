@@ -2,7 +2,7 @@
 # - Lua and cjson, because scripts must behave exactly as they do on Debian;
 # - libzmq and prometheus-cpp, whose conda-forge builds need a newer libstdc++ than manylinux allows.
 # CMake, because libzmq has no Meson build.
-cmake_minimum_required(VERSION 3.20)
+cmake_minimum_required(VERSION 4.4)
 project(wheel_libraries C CXX)
 include(GenerateExportHeader)
 
@@ -19,6 +19,7 @@ endforeach()
 foreach(option ENABLE_CURVE WITH_LIBSODIUM)
   set(${option} ON CACHE BOOL "" FORCE)
 endforeach()
+set(CMAKE_POLICY_VERSION_MINIMUM 3.10)  # libzmq asks for policies that CMake 4 no longer has.
 add_subdirectory(${SOURCES}/zeromq3 zeromq3)
 file(COPY ${SOURCES}/zeromq3/include/zmq.h DESTINATION ${include})
 
