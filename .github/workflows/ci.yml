@@ -54,7 +54,13 @@ jobs:
       options: --privileged --init
     timeout-minutes: 45
     steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates
       - uses: actions/checkout@v4
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: share/packaging/install-toolchain
       - run: ./demo && ./check
 
   conda-forge:

@@ -38,12 +38,12 @@ jobs:
           path: ${{ env.XDG_CACHE_HOME }}
           key: ${{ env.CACHE }}.${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: ${{ env.CACHE }}.
-      - name: Install micromamba, which downloads runtimes and libraries
-        if: inputs.stage == 'runtimes' || inputs.stage == 'recipes'
+      - name: Install micromamba, which downloads the toolchain, runtimes and libraries
         uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
+      - run: share/packaging/install-toolchain
       - run: .ci/run "$STAGE"
       - name: Save both caches, also after a failed test
         uses: actions/cache/save@v4
