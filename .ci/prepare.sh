@@ -76,14 +76,14 @@ install_packages() {
 }
 
 # install_npm_packages: installs those of .ci/package-lock.json into build-tools/npm, unless they
-# are there. Debian 12 has no prettier, and its eslint cannot parse class fields.
+# are there. npm refuses a Node.js before 26.
 install_npm_packages() (
     lock=$(cksum <"$repo/.ci/package-lock.json")
     command -v npm >/dev/null && mkdir -p "$repo/build-tools/npm" && cd "$repo/build-tools/npm" ||
         exit 1
     [ "$lock" != "$(cat node_modules/.lock-checksum 2>/dev/null)" ] || exit 0
     cp "$repo/.ci/package.json" "$repo/.ci/package-lock.json" . &&
-        npm ci --ignore-scripts --no-audit --no-fund --loglevel=error </dev/null &&
+        npm ci --engine-strict --ignore-scripts --no-audit --no-fund --loglevel=error </dev/null &&
         echo "$lock" >node_modules/.lock-checksum
 )
 

@@ -31,7 +31,7 @@ class LintTest(unittest.TestCase):
         self.root = self.scratch / "checkout"
         self.environment = {**os.environ, "XDG_CACHE_HOME": str(self.scratch / "cache")}
         self.write(".ci/lint-exempt.txt", "")
-        for name in (".ci/lint", ".clang-tidy", ".eslintrc.yml", ".flake8"):
+        for name in (".ci/lint", ".clang-tidy", ".flake8", "eslint.config.mjs"):
             shutil.copy(REPOSITORY / name, self.root / name)
         (self.root / "build-tools").symlink_to(REPOSITORY / "build-tools")
         for name, (text, _) in DEFECTS.items():
@@ -57,7 +57,8 @@ class LintTest(unittest.TestCase):
                 self.assertIn(finding, self.lint(name, status=1))
 
     def test_exempt_files_are_skipped_even_if_a_new_file_includes_them(self):
-        self.write(".ci/lint-exempt.txt", "\n".join([*DEFECTS, ".ci/lint", "deleted.py"]))
+        self.write(".ci/lint-exempt.txt",
+                   "\n".join([*DEFECTS, ".ci/lint", "eslint.config.mjs", "deleted.py"]))
         self.write("src/new.cpp", '#include "unused.hpp"\nint answer = ANSWER;\n')
         self.assertEqual(self.lint(status=0), "clang-tidy: passed (files: 1)\n")
 

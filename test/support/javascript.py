@@ -7,6 +7,7 @@ from support import ROOT
 from support.service import Service
 
 PACKAGES = ROOT / "build-tools/npm/node_modules"
+TSC = PACKAGES / "typescript-latest/bin/tsc"
 
 
 def run(directory, *command, status=0):

@@ -151,8 +151,10 @@ export function query<P extends Parameter[]>(
 ): Signature<"query", Values<P>, unknown, Inputs<P>>;
 
 /** How a signal is declared. It has no `returns`, because its caller gets true or false. */
-export interface SignalSignature<Args extends unknown[], Given = Args>
-  extends Omit<Signature<"signal", Args, unknown, Given>, "returns" | "describe"> {
+export interface SignalSignature<Args extends unknown[], Given = Args> extends Omit<
+  Signature<"signal", Args, unknown, Given>,
+  "returns" | "describe"
+> {
   /** Describes the signal in the OpenAPI document. */
   describe(text: string): this;
 }
@@ -209,9 +211,7 @@ export interface Bounds<K> {
   readonly before?: Leading<K> | null | undefined;
   /** The strings that begin with this string, or the tuples that begin with these items. */
   readonly prefix?:
-    | (K extends number ? never : K extends string ? string : Leading<K>)
-    | null
-    | undefined;
+    (K extends number ? never : K extends string ? string : Leading<K>) | null | undefined;
 }
 
 /** Selects entries of a table, and their order. */
@@ -1036,10 +1036,9 @@ interface AttemptOptions {
 type Shown<F> = { [K in keyof F]: F[K] extends Table<infer Key, infer V> ? Map<Key, V> : F[K] };
 type Initial<F> = {
   [K in keyof F]?: F[K] extends Table<infer Key, infer V>
-    ?
-        | ReadonlyMap<Key, V>
-        | readonly (readonly [Key, V])[]
-        | (Key extends string ? Record<string, V> : never)
+    ? | ReadonlyMap<Key, V>
+      | readonly (readonly [Key, V])[]
+      | (Key extends string ? Record<string, V> : never)
     : F[K];
 };
 

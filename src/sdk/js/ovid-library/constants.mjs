@@ -39,7 +39,7 @@ export function* tokensOf(text) {
     if (match) at = pattern.lastIndex;
     return match;
   };
-  for (let previous, isAfterOperand = false; at < text.length; ) {
+  for (let previous, isAfterOperand = false; at < text.length;) {
     const { 1: number, 2: other, index: offset } = take(TOKEN);
     let value = other;
     if (other === "{") braces.push(false);
@@ -85,7 +85,7 @@ function withoutOptions(tokens) {
   for (let at = 0; at < tokens.length; at++) {
     if (beginsOptions(tokens, at)) {
       at += 1;
-      for (let depth = 1; depth > 0 && ++at < tokens.length; ) {
+      for (let depth = 1; depth > 0 && ++at < tokens.length;) {
         depth += Number(tokens[at] === "(") - Number(tokens[at] === ")");
       }
     }

@@ -45,7 +45,7 @@ export class Stream {
   #request;
   #options;
   #stop = new AbortController();
-  #following; // This promise exists from the first `next` on.
+  #isFollowing = false; // The first `next` sets it.
   #latest; // JSON, like `yielded`.
   #yielded;
   #failure; // The `error` that the consumer has yet to get.
@@ -64,7 +64,8 @@ export class Stream {
   }
 
   next() {
-    this.#following ??= this.#follow();
+    if (!this.#isFollowing) this.#follow();
+    this.#isFollowing = true;
     const result = this.#turn.then(() => this.#take());
     this.#turn = result.catch(() => this.#end());
     return result;
@@ -104,7 +105,7 @@ export class Stream {
     if (signal) removals.push(onAbort(signal, () => this.#end({ error: signal.reason })));
     const exchange = new Exchange(this.#gateways, this.#request, timeout, [stop, closed, signal]);
     try {
-      for (let deadline = now() + timeout; ; ) {
+      for (let deadline = now() + timeout; ;) {
         const attempt = await exchange.reply(deadline);
         const reopening = now() + between(...REOPEN_SECONDS);
         const { why, hasServed } = await this.#read(attempt, deadline);

@@ -62,7 +62,7 @@ export class Script {
   /** Describes a call or a list of parameters. Each argument has a `start`, an `end` and a `text`. */
   callAt(open) {
     let start = open;
-    for (let link = open; link !== undefined; ) {
+    for (let link = open; link !== undefined;) {
       start = link - matchAt(/(?<=((?:[\w$#]|\s*\??\.)*))/y, this.code, link)[1].length;
       link =
         start < link && this.code[start - 1] === ")" ? this.partners.get(start - 1) : undefined;
@@ -139,7 +139,7 @@ class Flow {
     if (keyword) return this.#branch(start + keyword.length, limit);
     let end = script.after(start);
     if (script.code[start] === "{") {
-      for (let at = start + 1; at < end - 1; ) at = this.#statement(at, end - 1);
+      for (let at = start + 1; at < end - 1;) at = this.#statement(at, end - 1);
       return end;
     }
     while (end < limit && !matchAt(STATEMENT_END, script.code, end)) end = script.after(end);

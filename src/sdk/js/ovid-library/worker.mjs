@@ -86,7 +86,7 @@ class BlockingSocket {
   }
 
   write(line) {
-    for (let sent = 0; sent < line.length; ) sent += transfer(writeSync, line, sent) || line.length;
+    for (let sent = 0; sent < line.length;) sent += transfer(writeSync, line, sent) || line.length;
   }
 
   /** Requests that arrive before Ovid's answer wait for their turn. */
@@ -170,7 +170,7 @@ async function work(file, definition) {
   };
   const socket = new BlockingSocket();
   let exitSeconds, mayLogLater;
-  for (let request; (request = socket.nextRequest()); ) {
+  for (let request; (request = socket.nextRequest());) {
     const isHello = request.type === "hello";
     if (isHello) exitSeconds = request.exit_seconds;
     const readTable = (read) => socket.readTable(request, read);

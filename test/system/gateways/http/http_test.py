@@ -148,7 +148,7 @@ def test_requests(grid):
 
 @needs("node")
 def test_fetch_of_node(grid):
-    command = "node", "--no-warnings", "--input-type=module", "-", URL, str(TIMEOUT)
+    command = "node", "--input-type=module", "-", URL, str(TIMEOUT)
     assert output_of(*command, input="""
         const entity = `${process.argv[2]}/Tally/${encodeURIComponent("node/é")}`;
         const waiting = fetch(`${entity}/total?at_least=20&wait=${process.argv[3]}`);

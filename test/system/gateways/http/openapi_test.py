@@ -55,7 +55,7 @@ def test_a_generated_client_compiles_and_calls_the_box(document, tmp_path):
     shutil.copy(HERE / "catalog_client.ts", tmp_path / "client.mts")
     for command in (
             "node_modules/.bin/openapi-typescript openapi.json -o api.d.ts",
-            "node_modules/.bin/tsc --strict --skipLibCheck --target es2022 --module node16 "
+            "node_modules/typescript-latest/bin/tsc --strict --skipLibCheck --module nodenext "
             "--types node client.mts",
             f"client.mjs http://{ADDRESS} {TOKEN} {TIMEOUT}"):
         subprocess.run(["node", *command.split()], cwd=tmp_path, check=True, timeout=2 * TIMEOUT)

@@ -7,6 +7,7 @@ import shutil
 
 import pytest
 from support import ROOT, TIMEOUT, has_feature
+from support.javascript import PACKAGES, TSC
 from support.manual import SHELLS, Shell, application_topics
 from support.tutorial import Reader, follow, page, patched
 
@@ -49,15 +50,16 @@ def test_the_workflow_tutorial_is_true(tmp_path, shell):
 @pytest.mark.usefixtures("http")
 @pytest.mark.parametrize("language, name, tools", [
     ("Python", "python.md", []), ("Go", "go.md", ["go"]), ("JavaScript", "javascript.md", ["node"]),
-    ("TypeScript", "javascript.md", ["npm", "tsc"])])
+    ("TypeScript", "javascript.md", ["npm"])])
 def test_the_first_program_of_a_language_is_searched_and_runs(tmp_path, language, name, tools):
     """The linters' compiler and types stand in for `npm install`."""
-    types = ROOT / "build-tools/npm/node_modules/@types"
-    if not all(map(shutil.which, tools)) or ("tsc" in tools and not types.is_dir()):
+    if not all(map(shutil.which, tools)) or ("npm" in tools and not TSC.exists()):
         pytest.skip(f"needs the tools for {language}")
     text = re.sub(rf"(?s)<summary>(?!{language}<).*?</details>", "",
                   (ROOT / "docs/applications" / name).read_text())
-    text = text.replace("$ npm install", f"$ ln -s {shlex.quote(str(types))} node_modules")
+    types, compiler = (shlex.quote(str(path)) for path in (PACKAGES / "@types", TSC.parent))
+    text = text.replace("$ npm install",
+                        f"$ ln -s {types} node_modules && ln -s {compiler} node_modules/.bin")
     output = follow(text, tmp_path, tmp_path / "bank")
     assert "all invariants held" in output and "never ran" not in output and '"paid"' in output
 

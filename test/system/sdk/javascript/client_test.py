@@ -8,7 +8,7 @@ import urllib.request
 import pytest
 import support
 from support import ROOT, TIMEOUT, wait_until
-from support.javascript import PACKAGES, one_box, run
+from support.javascript import PACKAGES, TSC, one_box, run
 from support.manual import application_topics
 
 pytestmark = pytest.mark.skipif(not shutil.which("node") or not support.has_feature("http"),
@@ -30,8 +30,8 @@ def test_the_client(tmp_path):
 
 def project_of_the_page(directory, language):
     """A block begins with the name of its file, or else continues the previous block."""
-    if not (PACKAGES.is_dir() and shutil.which("tsc")):
-        pytest.skip("needs tsc and the packages of .ci/package.json")
+    if not PACKAGES.is_dir():
+        pytest.skip("needs the packages of .ci/package.json")
     run(directory, support.OVID, "new", "bank", f"--{language}")
     project, files = directory / "bank", {}
     for package in "@types", "zod":
@@ -85,7 +85,7 @@ def test_the_javascript_of_the_manual_runs(tmp_path):
 
 def test_the_typescript_of_the_manual_compiles_and_runs(tmp_path):
     project, files = project_of_the_page(tmp_path, "ts")
-    run(project, "tsc")
+    run(project, TSC)
     with one_box(project / "dist/bank.js") as service:
         service.start_all()
         assert run(project, "node", "dist/backend.js") == promised_output(files["src/backend.ts"])

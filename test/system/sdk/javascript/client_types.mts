@@ -52,7 +52,8 @@ class Child extends ovid.Workflow {
   }
 }
 
-const client = ovid.connect(["127.0.0.1:8081"], { token: process.env.TOKEN, tls: { ca: "" } });
+declare const token: string | undefined; // This is the type of process.env.TOKEN.
+const client = ovid.connect(["127.0.0.1:8081"], { token, tls: { ca: "" } });
 const stock = client.call(Stock, "tea", { wait: 1, signal: new AbortController().signal });
 is<null>()(await stock.add(1), true);
 is<number>()(await stock.take(1), true);

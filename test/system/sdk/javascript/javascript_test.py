@@ -4,9 +4,13 @@ import shutil
 import pytest
 import support
 from support import ROOT
-from support.javascript import run
+from support.javascript import PACKAGES, TSC, run
 
 pytestmark = pytest.mark.skipif(not shutil.which("node"), reason="node is not installed")
+needs_packages = pytest.mark.skipif(not PACKAGES.is_dir(),
+                                    reason="needs the packages of .ci/package.json")
+# Projects of earlier releases have the older ones.
+COMPILERS = ["typescript-oldest", "typescript", "typescript-latest"]
 
 
 @pytest.fixture
@@ -20,10 +24,16 @@ def test_the_unit_tests_of_the_library(subject):
     run(ROOT, "node", f"test/system/sdk/javascript/{subject}.test.mjs")
 
 
+@needs_packages
 def test_the_schemas_of_zod():
-    if not (ROOT / "build-tools/npm/node_modules/zod").is_dir():
-        pytest.skip("needs the packages of .ci/package.json")
     run(ROOT, "node", "test/system/sdk/javascript/zod.test.mjs")
+
+
+@needs_packages
+@pytest.mark.parametrize("compiler", COMPILERS)
+def test_each_compiler_accepts_and_rejects_the_same_types(tmp_path, compiler):
+    run(tmp_path, PACKAGES / compiler / "bin/tsc", "--strict", "--noEmit", "--target", "es2022",
+        "--module", "node16", *ROOT.glob("test/system/sdk/javascript/*types.mts"))
 
 
 def test_a_double_charge_is_found(tmp_path):
@@ -74,26 +84,26 @@ def test_the_compiler_must_be_installed_before_the_build(tmp_path):
     assert "build it first, with `npx tsc`" in run(tmp_path, *check, status=1)
 
 
+@needs_packages
 def test_a_new_project_in_typescript_passes_its_tests_and_is_deployed(tmp_path):
     """The linters' compiler and types stand in for `npm install`."""
-    types = ROOT / "build-tools/npm/node_modules/@types"
-    if not (shutil.which("npm") and shutil.which("tsc") and types.is_dir()):
-        pytest.skip("needs npm, tsc and the packages of .ci/package.json")
     assert "npm test" in run(tmp_path, support.OVID, "new", "bank", "--ts")
     project = tmp_path / "bank"
     assert "`npx tsc`" in run(project, support.OVID, "check", "bank.toml", status=1)
-    (project / "node_modules/@types").symlink_to(types)
+    (project / "node_modules/@types").symlink_to(PACKAGES / "@types")
+    (project / "node_modules/.bin").symlink_to(TSC.parent)
     assert "pass 4" in run(project, "npm", "--no-update-notifier", "test")
     assert "class Account" in (project / "dist/entities.d.ts").read_text()
     run(project, support.OVID, "deploy", "bank.toml", "--to", "systemd", "-o", "../out")
     shutil.rmtree(project)
-    assert (tmp_path / "out/a/etc/package.json").exists()  # Node.js 18 needs its "type".
+    assert (tmp_path / "out/a/etc/package.json").exists()  # Node.js reads its "type".
     run(tmp_path, support.OVID, "check", "out/a/etc/service.toml")
 
 
-def test_an_await_names_its_line_in_typescript(project):
-    if not shutil.which("tsc"):
-        pytest.skip("needs tsc")
+@needs_packages
+@pytest.mark.parametrize("compiler", COMPILERS)
+def test_an_await_names_its_line_in_typescript(project, compiler):
+    (project / "tsconfig.json").unlink()
     (project / "nap.mts").write_text("""import * as ovid from "ovid-agents";
         interface Erased {
         }
@@ -101,8 +111,8 @@ def test_an_await_names_its_line_in_typescript(project):
         const nap = new ovid.Sandbox(Nap, "k");
         await nap.call.take();
         console.log(nap.awaited);""")
-    run(project, "tsc", "--target", "es2022", "--module", "node16", "--skipLibCheck",
-        "--inlineSourceMap", "nap.mts")
+    run(project, PACKAGES / compiler / "bin/tsc", "--target", "es2022", "--module", "node16",
+        "--skipLibCheck", "--inlineSourceMap", "nap.mts")
     assert run(project, "node", "nap.mjs") == "5 s (nap.mts:4)\n"
 
 

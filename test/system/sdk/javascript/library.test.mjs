@@ -406,7 +406,7 @@ test("mistakes in a class are named", () => {
   const { Entity } = ovid;
   // prettier-ignore
   const mistakes = [
-    [/A\.#count is a private field/, class A extends Entity { #count = 0; go() { this.#count++; } }],
+    [/A\.#count is a private field/, class A extends Entity { #count = 0; go() { return this.#count++; } }],
     [/to is parameter 2 of A\.go, but 1/, class A extends Entity { static api = { go: ovid.public(["to", ovid.string], ["from", ovid.string]) }; go(from = `${[1, 2]}`, /* , */ to) { return [from, to]; } }],
     [/A\.a\[0\] and A\.b are the same object/, class A extends Entity { a = [{}]; b; go() { this.b = this.a[0]; } }],
     [/invalid Date/, class A extends Entity { go() { this.after(new Date(NaN), this.go); } }],

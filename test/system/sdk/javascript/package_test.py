@@ -6,7 +6,7 @@ import shutil
 import pytest
 import support
 from support import ROOT, TIMEOUT
-from support.javascript import PACKAGES, one_box, run
+from support.javascript import PACKAGES, TSC, one_box, run
 
 pytestmark = pytest.mark.skipif(not shutil.which("npm"), reason="npm is not installed")
 needs_http = pytest.mark.skipif(not support.has_feature("http"), reason="needs the HTTP gateway")
@@ -70,8 +70,7 @@ def test_several_copies_in_one_process(backend, tmp_path):
 def test_a_back_end_calls_with_the_classes_of_another_copy(backend, bank):
     (backend / "main.cjs").write_text("""(async () => {
         const assert = require("node:assert/strict");
-        const ovid = process.features.require_module
-          ? require("ovid-agents") : await import("ovid-agents");
+        const ovid = require("ovid-agents");
         const { Account } = await import("../bank/entities.mjs");
         Object.defineProperty(Account, "name", { value: "e" }); // A minifier does so.
         const client = ovid.connect("127.0.0.1:8081");
@@ -82,7 +81,7 @@ def test_a_back_end_calls_with_the_classes_of_another_copy(backend, bank):
       })();""")
     with one_box(bank / "bank.mjs") as service:
         service.start_all()
-        assert run(backend, "node", "--no-warnings", "main.cjs") == "5\n"
+        assert run(backend, "node", "main.cjs") == "5\n"
 
 
 @needs_http
@@ -135,6 +134,5 @@ def test_tsc_checks_and_declares_a_back_end(backend, bank, module, resolution):
         await alice.deposit("5");
         // @ts-expect-error
         await alice.receive(5);""")
-    run(backend, PACKAGES / ".bin/tsc", "--strict", "--declaration", "--outDir", "out", "--target",
-        "es2022", "--lib", "es2022", "--module", module, "--moduleResolution", resolution,
-        "main.mts")
+    run(backend, TSC, "--strict", "--declaration", "--outDir", "out", "--lib", "es2026",
+        "--module", module, "--moduleResolution", resolution, "main.mts")

@@ -1,5 +1,4 @@
 // A node for each workload: node.js WORKLOAD [wrong].
-/* global require, process */
 "use strict";
 
 const [workload, variant] = process.argv.slice(2);

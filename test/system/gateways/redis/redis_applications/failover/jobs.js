@@ -1,6 +1,5 @@
 // A producer and a worker for redis_failover_test.py, on the package that the argument names.
 "use strict";
-/* eslint-env node */
 
 const library = require(process.argv[2]);
 const connection = { name: "kv", sentinels: [6381, 6382, 6383].map((port) => ({ host: "127.0.0.1", port })) };

@@ -1,6 +1,5 @@
 // Writes one key for redis_failover_test.py. The arguments are a package and the hosts of the sentinels.
 "use strict";
-/* eslint-env node */
 
 const library = require(process.argv[2]);
 const sentinels = process.argv.slice(3).map((host) => ({ host, port: 6379 }));
