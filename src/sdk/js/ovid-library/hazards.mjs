@@ -81,15 +81,23 @@ function guardClocks(load) {
     construct: (_, args, derived) =>
       Reflect.construct(RealDate, args.length > 0 ? args : present(), derived),
   });
+  const { Now } = globalThis.Temporal ?? {};
+  const readings = ["zonedDateTimeISO", "plainDateTimeISO", "plainDateISO", "plainTimeISO"];
+  intercept(Now, ["instant", ...readings], (name, ...call) => {
+    readsClock(`Temporal.Now.${name}`);
+    const now = Reflect.apply(...call);
+    return isInThePast ? now.constructor.from("1970-01-01T00:00+00:00[UTC]") : now;
+  });
   watch(Object.getPrototypeOf(performance), ["now"], () => readsClock("performance.now"));
   watch(process.hrtime, ["bigint"], () => readsClock("process.hrtime"));
   watch(process, ["hrtime", "uptime"], (name) => readsClock(`process.${name}`));
-  watch(load("node:crypto"), ["randomUUID", "randomInt", "randomBytes", "randomFillSync"], draws);
+  const crypto = load("node:crypto");
   watch(
-    Object.getPrototypeOf(load("node:crypto").webcrypto),
-    ["randomUUID", "getRandomValues"],
+    crypto,
+    ["randomUUID", "randomUUIDv7", "randomInt", "randomBytes", "randomFillSync"],
     draws,
   );
+  watch(Object.getPrototypeOf(crypto.webcrypto), ["randomUUID", "getRandomValues"], draws);
   intercept(Atomics, ["wait"], (_, ...call) => {
     checkReplay("blocked in Atomics.wait", "write `await this.sleep(seconds)`");
     return runningStep()?.hazard ? "timed-out" : Reflect.apply(...call);
@@ -137,6 +145,7 @@ function guardOutside(load) {
   // CommonJS modules have their own references to those three functions, which all call this one.
   const binding = unlessThrown(() => process.binding("spawn_sync"));
   guard(binding, ["spawn"], "started a process", raise);
+  guard(process, ["execve"], "started a process", raise);
 }
 
 /** All code of the process but handlers and the bodies of tasks under test goes on as before. */

@@ -120,8 +120,8 @@ test("the process for handlers", async (t) => {
   await t.test("moves the clock for a repeated request", async () => {
     const state = async (repeats) =>
       (await call("deadline", "[]", { cause: "send", repeats })).state;
-    assert.match(await state(true), /\[false,false,5\]/);
-    assert.match(await state(false), /\[true,true,5\]/);
+    assert.match(await state(true), /\[false,false,5,false,false\]/);
+    assert.match(await state(false), /\[true,true,5,true,true\]/);
   });
 
   await t.test("lets a query wait, but not write", async () => {

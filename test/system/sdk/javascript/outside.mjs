@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { execFile, execSync } from "node:child_process";
 import { createSocket } from "node:dgram";
 import { lookup } from "node:dns/promises";
+import { once } from "node:events";
 import { get } from "node:http";
 import { createRequire } from "node:module";
 import { connect, createServer } from "node:net";
@@ -105,6 +106,7 @@ const BODIES = {
   fetch: (_, port) => insist(() => fetch(`http://127.0.0.1:${port}`)),
   earlyFetch: (_, port) => insist(() => earlyFetch(`http://127.0.0.1:${port}`)),
   http: (_, port) => new Promise((end) => get(`http://127.0.0.1:${port}`, end).on("error", end)),
+  webSocket: (_, port) => once(new WebSocket(`ws://127.0.0.1:${port}`), "close"),
   connect: (_, port) => void connect(port, "127.0.0.1"),
   listen: () => void createServer().listen(0, "127.0.0.1"),
   datagram: (_, port) => createSocket("udp4").send("", port, "127.0.0.1"),
@@ -112,6 +114,7 @@ const BODIES = {
   execFile: () => insist(() => promisify(execFile)("true")),
   execSync: () => execSync("true"),
   spawnSync: () => spawnSync("true"),
+  execve: () => process.execve("/bin/true"),
   print: () => console.log("printed"),
 };
 

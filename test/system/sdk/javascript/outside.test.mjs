@@ -98,9 +98,9 @@ test("a worker runs bodies against fakes", async (t) => {
     const server = await listen(t);
     for (const [text, ...bodies] of [
       [/has called fetch/, "fetch"],
-      [/has opened a socket/, "earlyFetch", "http", "connect", "listen", "datagram"],
+      [/has opened a socket/, "earlyFetch", "http", "webSocket", "connect", "listen", "datagram"],
       [/has looked up a host/, "lookup"],
-      [/has started a process/, "execFile", "execSync", "spawnSync"],
+      [/has started a process/, "execFile", "execSync", "spawnSync", "execve"],
     ]) {
       for (const body of bodies) {
         const { mistake } = await ask(request("attempt", body, server.address().port));

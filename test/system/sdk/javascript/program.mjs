@@ -102,6 +102,8 @@ class Cart extends ovid.Entity {
   }
   deadline() {
     this.notes.push(Date.now() > 1e12, new Date().getFullYear() > 2000, new Date(5).getTime());
+    this.notes.push(Temporal.Now.plainDateISO().year > 2000);
+    this.notes.push(Temporal.Now.instant().epochMilliseconds > 1e12);
   }
   peek() {
     return this.counts;

@@ -1,6 +1,7 @@
 // What is particular to workflows in JavaScript. ../../libraries has the cases of all languages.
 
 import assert from "node:assert/strict";
+import { randomUUIDv7 } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
@@ -77,6 +78,9 @@ const MISTAKES = [
   [/pass the signal itself/, async (w) => await w.first(w.receive(w.tell, { timeout: 1 }))],
   [/the task charge is used as a string/, async (w) => `id-${w.run(charge, 1)}`],
   [/return this.restart/, async (w) => void w.restart()],
+  [/clock with Temporal.Now.instant/, async () => Temporal.Now.instant().toString()],
+  [/clock with Temporal.Now.plainDateISO/, async () => Temporal.Now.plainDateISO("UTC").day],
+  [/random value with randomUUIDv7/, async () => randomUUIDv7()],
 ];
 
 for (const [message, body] of MISTAKES) {
