@@ -1,14 +1,13 @@
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import test from "node:test";
-import { fileURLToPath } from "node:url";
 
 import { Sandbox } from "ovid-agents";
 
 import { Account } from "./entities.mjs";
 import "./starter.mjs"; // A sandbox takes the code version and the tasks' names from `ovid.serve`.
 
-const service = fileURLToPath(new URL("starter.toml", import.meta.url));
+const service = `${import.meta.dirname}/starter.toml`;
 
 /** @param {string[]} args */
 function ovid(...args) {

@@ -1,5 +1,4 @@
 // The client of the payment provider at PAYMENTS_URL. ../provider.py is such a provider.
-// @ts-nocheck The types of Node.js 18 lack fetch.
 
 /**
  * Charges once for each key. Returns the receipt, or null if the charge is declined.
