@@ -36,6 +36,7 @@ core_mesh_sources = [core_agent_files, core_link_files, core_node_files, core_ob
   core_wire_files]
 core_mesh = static_library('ovid_core_mesh', core_mesh_sources,
   include_directories: includes, dependencies: fmt,
+  cpp_args: cpp.get_id() == 'clang' ? ['-Wno-unused-private-field'] : [],  # AgentTrace::steps_
   override_options: split.get('core_mesh', unity), build_by_default: false)
 core_mesh_dep = declare_dependency(link_with: core_mesh, include_directories: includes,
   dependencies: fmt)
