@@ -8,6 +8,10 @@ if not gtest.found() or not rapidcheck.found()
       + '(later: meson setup --reconfigure).')
   endif
 endif
+if cpp.get_id() == 'clang'  # RapidCheck uses std::aligned_storage, which C++23 deprecates.
+  rapidcheck = declare_dependency(dependencies: rapidcheck,
+    compile_args: '-Wno-deprecated-declarations')
+endif
 # Properties are tried with the same cases at every run. To try others: RC_PARAMS=seed=2.
 property_env = {'RC_PARAMS': 'seed=1'}
 fs = import('fs')
