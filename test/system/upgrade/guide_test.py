@@ -128,8 +128,8 @@ class Upgrade(ServiceCase):
     def finalize(self):
         self.assertIn(f" upgrade {self.service.file}`",
                       self.service.check("status", self.service.file))
-        self.assertRegex(self.follow("Finalizing", "new"), r"no way back(.|\n)*is at level 8")
-        self.assertEqual(self.service.levels(), (8, [8, 8, 8]))
+        self.assertRegex(self.follow("Finalizing", "new"), r"no way back(.|\n)*is at level 9")
+        self.assertEqual(self.service.levels(), (9, [9, 9, 9]))
         self.assertEqual(self.service.redis("beta")("PREPEND", "word", "b"), len("bending"))
 
     def expect_all_data(self):
@@ -147,9 +147,9 @@ class Upgrade(ServiceCase):
     def test_systemd_rolls_in_back_and_in_again_and_finalizes(self):
         self.start()
         self.assertIn("nothing to upgrade", self.service.check("upgrade", self.service.file))
-        for version, level in (("new", 8), ("old", 7), ("new", 8)):
+        for version, level in (("new", 9), ("old", 8), ("new", 9)):
             self.follow("systemd", version)
-            self.assertEqual(self.service.levels(), (7, [level] * 3))
+            self.assertEqual(self.service.levels(), (8, [level] * 3))
             for box in self.service.status()["boxes"]:
                 self.assertEqual(box["version"].endswith("+next"), version == "new")
         self.finalize()
@@ -166,7 +166,7 @@ class Upgrade(ServiceCase):
         service = self.service
         service.installed.update(alpha="new", beta="new", **{OPERATOR: "new"})
         service.start_all()
-        self.assert_fails(service, "box gamma runs Ovid .* not support level 8", "upgrade", "--yes")
+        self.assert_fails(service, "box gamma runs Ovid .* not support level 9", "upgrade", "--yes")
         service.stop("gamma")
         self.assert_fails(service, "box gamma is down", "upgrade", "--yes")
         service.installed["gamma"] = "new"
@@ -174,22 +174,22 @@ class Upgrade(ServiceCase):
         self.assert_fails(service, "no way back(.|\n)*not confirmed", "upgrade")
         service.check("upgrade", service.file, "--dry-run")
         service.installed[OPERATOR] = "old"
-        self.assert_fails(service, "this command does not support level 8", "upgrade", "--yes")
-        self.assertEqual(service.levels(), (7, [8, 8, 8]))
+        self.assert_fails(service, "this command does not support level 9", "upgrade", "--yes")
+        self.assertEqual(service.levels(), (8, [9, 9, 9]))
 
         service.installed[OPERATOR] = "new"
         service.check("upgrade", service.file, "--yes")
         service.check("backup", service.file, "kv", "-o", "kv.backup")
         service.installed.update(gamma="old", **{OPERATOR: "old"})
-        self.assert_fails(service, "the grid is at level 8", "status")
-        self.assert_fails(service, "is at level 8", "restore", "kv", "kv.backup", "--dry-run")
+        self.assert_fails(service, "the grid is at level 9", "status")
+        self.assert_fails(service, "is at level 9", "restore", "kv", "kv.backup", "--dry-run")
 
         for end in (service.stop, service.kill):
             end("gamma")
             before = service.files("gamma")
             service.start("gamma")
             self.assertEqual(service.processes["gamma"].wait(TIMEOUT), 1)
-            self.assertIn("this store is at level 8", service.log("gamma").splitlines()[-1])
+            self.assertIn("this store is at level 9", service.log("gamma").splitlines()[-1])
             service.stop("gamma")
             self.assertTrue(service.files("gamma") == before, "the old program has changed a file")
             service.installed.update(gamma="new", **{OPERATOR: "new"})
@@ -198,7 +198,7 @@ class Upgrade(ServiceCase):
 
         service.wipe("gamma")
         service.start("gamma")
-        self.assert_exits(service, "gamma", 1, "the grid is at level 8")
+        self.assert_exits(service, "gamma", 1, "the grid is at level 9")
         service.installed["gamma"] = "new"
         service.start_all()
 

@@ -11,7 +11,7 @@ from support.cluster import OPERATOR
 from support.service import Service
 
 PREVIOUS = "2773187111674a6ba42a2890e0c120699e76cb50"  # 0.8.0
-LEVELS = {"old": 7, "new": 7}
+LEVELS = {"old": 7, "new": 8}
 
 
 class MixedService(Service):

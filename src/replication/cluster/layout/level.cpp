@@ -4,7 +4,7 @@
 
 namespace ovid::cluster {
 
-const Levels kLevels{2, 7};
+const Levels kLevels{2, 8};
 
 std::string incompatibility(std::string_view other, Levels levels) {
   if (levels.max < kLevels.min)

@@ -153,8 +153,8 @@ TEST_F(LogOfTwoLevels, AnInputRunsAtTheLevelThatPrecedesIt) {
 }
 
 TEST_F(LogOfTwoLevels, AnUnknownLevelStopsTheBox) {
-  EXPECT_EQ(error_of([&] { apply(cluster::tagged(cluster::RaiseLevel{8})); }),
-            "the log of x is at level 8, but this program supports at most level 7; upgrade Ovid");
+  EXPECT_EQ(error_of([&] { apply(cluster::tagged(cluster::RaiseLevel{9})); }),
+            "the log of x is at level 9, but this program supports at most level 8; upgrade Ovid");
 }
 
 TEST(CallTable, AnInheritedPortThatIsInUseTakesBothAnswers) {
