@@ -173,6 +173,16 @@ class Level7(StoreCase):
                     self.check_restores([old.data("a")], entries, "--salvage")
 
 
+class Level8(StoreCase):
+    def test_its_directories_open_and_its_backup_restores(self):
+        require_scripts()
+        with unpacked("service", LEVEL_7.with_name("services-8")) as (old, entries):
+            stored = {key: value for key, value in entries.items() if value is not None}
+            self.check_restores([old.directory / "kv.backup"], stored)
+            old.start_all()
+            self.assert_entries(old, "c", stored)
+
+
 class Streams(StoreCase):
     def test_their_directory_opens_and_their_backup_restores(self):
         self.check_directories("streams", V0_3.with_name("streams-3"))
