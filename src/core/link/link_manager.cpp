@@ -295,7 +295,7 @@ void LinkManager::frames(base::Time now, const Frames& frames) {
   if (e.from == config_.self || e.from.value >= links_.size())
     return shared_.drops.count(std::nullopt, DropReason::Stranger,
                                "a message from outside this grid");
-  if (e.greeting && greeting_filter_ && !accepts_greeting(e.from, terms)) return;
+  if (e.greeting && config_.terms && greeting_filter_ && !accepts_greeting(e.from, terms)) return;
   // Nodes learn of a new or removed member at different times. Greetings are repeated.
   if (config_.dynamic && !peers_.contains(e.from)) return;
   if (e.greeting) return link(e.from).greeted(now, e, terms);

@@ -37,7 +37,8 @@ Take take_word(std::string& value, const std::vector<std::string>& words) {
 /// Passes all that were listed to `use`.
 template <typename Value>
 Take take_list(Choices<Value> choices, std::function<void(const std::set<Value>&)> use) {
-  return [choices, use](const std::string& called, const std::vector<std::string>& texts) {
+  return [choices = std::move(choices), use = std::move(use)](
+             const std::string& called, const std::vector<std::string>& texts) {
     std::set<Value> all;
     for (const std::string& word : comma_separated(fmt::format("{},", fmt::join(texts, ",")))) {
       Value value{};
