@@ -92,7 +92,7 @@ class OperatorSession {
 
   /// `done` gets an rpc::Response<Sent>.
   template <typename Sent, typename Done>
-  void ask(const std::string& box, Sent command, Done done,
+  void ask(const std::string& box, Sent command, Done done,  // NOLINT(*-value-param)
            base::Duration timeout = kRequestTimeout) {
     send(box, std::move(command), timeout,
          [done](const rpc::Delivery& delivery) { done(response_of<Sent>(delivery)); });
@@ -100,7 +100,7 @@ class OperatorSession {
   /// Sends the requests concurrently, as far as the connection to each box has room. `done` gets a
   /// vector of rpc::Response<Sent> in the same order, and runs at once if there are no requests.
   template <typename Sent, typename Done>
-  void ask_all(const BoxRequests<Sent>& requests, Done done,
+  void ask_all(const BoxRequests<Sent>& requests, Done done,  // NOLINT(*-value-param)
                base::Duration timeout = kRequestTimeout) {
     send_all({requests.begin(), requests.end()}, timeout, [done](const Deliveries& deliveries) {
       std::vector<rpc::Response<Sent>> responses;

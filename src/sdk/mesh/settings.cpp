@@ -65,7 +65,7 @@ std::vector<net::Address> set_addresses(Settings& settings, const Options& optio
   }
   std::vector<net::Address> others;
   std::map<net::Address, int> owners;
-  for (base::NodeId id{0}; id.value < mesh.nodes; ++id.value) {
+  for (base::NodeId id{0}; id.value < mesh.nodes; ++id.value) {  // NOLINT(*-loop-variable)
     if (mesh.is_open && id != mesh.self) continue;
     const net::Address address = net::address_of(mesh, id);
     settings.addresses[id.value] = net::text_of(address);
@@ -103,7 +103,7 @@ void set_keys(net::MeshConfig& mesh, const Options& options) {
     throw std::invalid_argument(
         fmt::format("public_keys has {} entries; expected one for each of {} nodes", keys.size(),
                     options.nodes));
-  for (base::NodeId id{0}; id.value < options.nodes; ++id.value) {
+  for (base::NodeId id{0}; id.value < options.nodes; ++id.value) {  // NOLINT(*-loop-variable)
     if (!net::is_curve_key(keys[id.value]))
       throw std::invalid_argument(
           fmt::format("public_keys[{}] is not 40 characters of Z85", id.value));

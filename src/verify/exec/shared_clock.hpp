@@ -27,7 +27,7 @@ class SharedClock {
   SharedClock();
   ~SharedClock();
   SharedClock(const SharedClock&) = delete;
-
+  // NOLINTNEXTLINE(bugprone-sizeof-expression): the offset counts States.
   State* operator->() const { return static_cast<State*>(memory_) + kBytes / 2 / sizeof(State); }
   int file() const { return file_; }
 

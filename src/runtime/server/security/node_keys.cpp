@@ -68,7 +68,7 @@ NodeOptions with_node_keys(NodeOptions options) {
   mesh.key =
       box_key(grid, options.box.name(), {"box-" + options.box.name() + kPublicSuffix, directory});
   mesh.membership.operator_keys = grid.operator_keys;
-  for (base::NodeId id{0}; id.value < grid.boxes.size(); ++id.value)
+  for (base::NodeId id{0}; id.value < grid.boxes.size(); ++id.value)  // NOLINT(*-loop-variable)
     mesh.membership.members[id] = member_of(grid.boxes[id.value]);
   return options;
 }
