@@ -429,7 +429,7 @@ void EntityModel::add_outgoing(const Observation& seen, const Step& step, const 
   const entities::EntityId& entity = seen.message.event.entity;
   const Work work{step.now, cause.is_awaited, cause.overtime, cause.origin};
   std::uint64_t sequence = seen.first_sequence;
-  const auto stored = [&]<typename Record>(Record missing) {
+  const auto stored = [&]<typename Record>(const Record& missing) {
     const auto outgoing = entities::read_record<entities::Outgoing>(
         step.table, entities::outbox_key(entities::partition_of(entity.key), sequence));
     return outgoing && std::holds_alternative<Record>(*outgoing) ? std::get<Record>(*outgoing)

@@ -56,12 +56,13 @@ EntityPartition read_partition(const table::Table& table, entities::Partition pa
     state.tables = tables_of(table, entity);
     read.states[std::move(entity)] = std::move(state);
   });
-  scan_records<entities::StoredTimer>(table, partition, Space::Timer, [&](auto key, auto timer) {
-    const entities::Event event = entities::timer_in(key);
-    if (is_host_timer(event)) return;
-    read.timers[event].deadline = timer.deadline;
-    read.timers[event].date = timer.unix_time;
-  });
+  scan_records<entities::StoredTimer>(table, partition, Space::Timer,
+                                      [&](auto key, const auto& timer) {
+                                        const entities::Event event = entities::timer_in(key);
+                                        if (is_host_timer(event)) return;
+                                        read.timers[event].deadline = timer.deadline;
+                                        read.timers[event].date = timer.unix_time;
+                                      });
   scan_records<entities::Outgoing>(table, partition, Space::Outbox, [&](auto key, auto outgoing) {
     const auto* open = std::get_if<entities::OpenTask>(&outgoing);
     if (!open) return;
@@ -70,13 +71,14 @@ EntityPartition read_partition(const table::Table& table, entities::Partition pa
         entities::read_record<entities::TaskProgress>(table, task_key(open->entity, sequence));
     read.tasks[sequence] = {{}, {*open, progress.value_or(entities::TaskProgress{})}};
   });
-  scan_records<entities::Parked>(table, partition, Space::Parked, [&](auto /*key*/, auto parked) {
-    const entities::Message& message = parked.message;
-    if (message.event.cause == Cause::Timer)
-      read.timers[message.event] = {{}, base::Duration::min(), true};
-    if (message.event.cause == Cause::Result)
-      read.results[message.sequence] = {{}, message, false, parked.task};
-  });
+  scan_records<entities::Parked>(
+      table, partition, Space::Parked, [&](auto /*key*/, const auto& parked) {
+        const entities::Message& message = parked.message;
+        if (message.event.cause == Cause::Timer)
+          read.timers[message.event] = {{}, base::Duration::min(), true};
+        if (message.event.cause == Cause::Result)
+          read.results[message.sequence] = {{}, message, false, parked.task};
+      });
   return read;
 }
 
@@ -89,7 +91,7 @@ void read_replies(const table::Table& table, entities::Partition partition, Enti
   });
   std::map<entities::GenerationId, base::Duration> deadlines;
   scan_records<entities::ReplyGeneration>(
-      table, partition, Space::ReplyGeneration, [&](auto key, auto generation) {
+      table, partition, Space::ReplyGeneration, [&](auto key, const auto& generation) {
         deadlines[entities::generation_in(key)] =
             entities::deadline_in(key) +
             (generation.is_closed ? base::Duration() : generation.lifetime);
@@ -110,7 +112,7 @@ std::vector<entities::Message> read_sends(const table::Table& table, entities::P
   };
   if (space != Space::Outbox)
     scan_records<entities::Parked>(table, partition, space,
-                                   [&](auto /*key*/, auto parked) { add(&parked.message); });
+                                   [&](auto /*key*/, const auto& parked) { add(&parked.message); });
   else
     scan_records<entities::Outgoing>(table, partition, space, [&](auto /*key*/, auto outgoing) {
       add(std::get_if<entities::Message>(&outgoing));
