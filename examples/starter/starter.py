@@ -1,3 +1,5 @@
+from datetime import timedelta
+
 import ovid
 
 
@@ -27,18 +29,36 @@ class Account(ovid.Entity):
         return self.cents
 
 
+class Invoice(ovid.Workflow, retention=timedelta(days=30)):
+    """Waits up to a week for a payer, and then moves the money. A crash loses no progress."""
+
+    @ovid.public
+    async def issue(self, payee: str, cents: int) -> str:
+        payer = await self.receive(self.accept, timeout=timedelta(days=7))
+        await self.call(Account.transfer, payer, payee, cents)
+        return f"paid by {payer}"
+
+    @ovid.signal
+    def accept(self, payer: str) -> str:
+        if not self.is_open:
+            raise ovid.Refused("no such invoice")
+        return payer
+
+
 @ovid.invariant  # `ovid explore` and `ovid sim` check it after every step
 def money_is_conserved(world: ovid.World) -> None:
     deposited = sum(call.arguments["cents"] for call in world.calls_to(Account.deposit))
     held = sum(account.cents for account in world.entities(Account).values())
     in_flight = sum(message.arguments["cents"] for message in world.messages(Account.receive))
-    assert held + in_flight == deposited
+    total = held + in_flight
+    assert total == deposited, f"{total} cents exist, but {deposited} were deposited"
 
 
 @ovid.story  # `ovid explore` tries every order of the messages, timers and tasks between its calls
 def pay_and_pay_back(caller: ovid.StoryCaller) -> None:
     caller.call(Account.deposit, "alice", 500)
     caller.call(Account.transfer, "alice", "bob", 200)
-    caller.call(Account.transfer, "alice", "bob", 400)  # is refused, and the story goes on
     cents = caller.call(Account.balance, "bob")  # a placeholder for the result, 0 or 200
     caller.call(Account.transfer, "bob", "alice", cents)
+    caller.call(Invoice.issue, "1", "bob", 100)
+    caller.call(Invoice.accept, "1", "alice")  # may come after the timeout

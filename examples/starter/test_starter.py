@@ -1,7 +1,7 @@
 from pathlib import Path
 
 import ovid
-from starter import Account
+from starter import Account, Invoice
 
 SERVICE = Path(__file__).with_name("starter.toml")
 
@@ -11,6 +11,15 @@ def test_a_transfer_sends_the_money() -> None:
     alice.call(Account.transfer, "bob", 200)
     assert alice.state.cents == 300
     assert alice.sends == [(Account.receive, "bob", 200)]
+
+
+def test_an_accepted_invoice_is_paid() -> None:
+    invoice = ovid.Sandbox(Invoice, "1")
+    invoice.call(Invoice.issue, "bob", 200)
+    invoice.call(Invoice.accept, "alice")
+    assert invoice.calls == [(Account.transfer, "alice", "bob", 200)]
+    invoice.answer(Account.transfer, "alice", None)
+    assert invoice.result(Invoice.issue) == "paid by alice"
 
 
 def test_every_order_of_events() -> None:
