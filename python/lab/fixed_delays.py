@@ -1,8 +1,9 @@
 """The rules of the course's masters for Labs 1 and 2: when a line is sent, and what is printed.
 
 These masters never look at a process. They sleep, send a line, and hold the next one back until a
-reply has come from any node. A line to a node that has crashed is lost. docs/labs/grading.md lists
-the rules, and the few cases in which this master reports an error where the course's would hang.
+reply has come from any node. A line to a node that has crashed is lost. docs/internals/grader.md
+lists the rules, and the few cases in which this master reports an error where the course's would
+hang.
 """
 from typing import Callable, Dict, List, Set
 

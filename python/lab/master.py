@@ -13,7 +13,7 @@ After start and resume, the master waits up to 3 s for the running nodes to agre
 After crash and pause, it waits up to 1 s for them to detect the failure. Timeouts and unexpected
 node exits are reported on standard error, and the script continues. With --lab-timing it sleeps
 instead, 3 s after start and 1 s after crash, pause and resume, and fails after 120 s or if a node
-does not listen after those 3 s. For the waits of the later labs, see docs/labs/grading.md.
+does not listen after those 3 s. For the waits of the later labs, see docs/internals/grader.md.
 
 example: master.py test/lab0/message.input
 

@@ -101,7 +101,7 @@ class GoProject:
         self.build()
 
     def switch_to_the_module(self):
-        """Follows the steps of docs/applications/packages.md."""
+        """Follows "Switching from copied sources" in CHANGELOG.md."""
         directory = self.service.directory
         self.run_program("go", "mod", "edit", "-require=ovid@v0.0.0",
                          "-replace=ovid=./third_party/ovid")

@@ -8,7 +8,7 @@ from support.service_case import groups_of
 
 VALUE_BYTES = 20_000
 KEYS = 8000
-PEAK_BYTES_MAX = (40 << 20) + 1.6 * KEYS * VALUE_BYTES  # See docs/operating/checklist.md.
+PEAK_BYTES_MAX = (40 << 20) + 1.6 * KEYS * VALUE_BYTES  # See docs/internals/benchmark.md.
 
 
 def write(redis, keys, value):

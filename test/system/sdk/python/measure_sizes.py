@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 """Measures the memory and the disk that three boxes need for each stored byte, and the stored
-bytes of a finished workflow. These are the figures of docs/operating/checklist.md."""
+bytes of a finished workflow. The figures are in docs/internals/benchmark.md and the checklist."""
 import argparse
 import os
 import sys
