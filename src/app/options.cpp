@@ -20,8 +20,8 @@ namespace ovid::app {
 namespace {
 
 auto operator_options(const Surroundings& surroundings) {
-  return [&surroundings](OperatorOptions& typed) {
-    return operator_options_of(typed, surroundings.kinds);
+  return [&surroundings](const CLI::App& command, OperatorOptions& typed) {
+    return operator_options_of(command, typed, surroundings.kinds);
   };
 }
 
@@ -31,7 +31,7 @@ std::vector<Command> basic_commands(const Surroundings& surroundings) {
   return {
       command("new",
               {"NAME [--go|--js|--ts|--python|--cpp] | --update [DIR]",
-               "create a project with an application and its test",
+               "create a project with a workflow and its tests",
                "--go --js --ts --python --cpp --update", "shop"},
               declare_new, new_options_of),
       command<PythonOptions>(
@@ -42,15 +42,23 @@ std::vector<Command> basic_commands(const Surroundings& surroundings) {
               {"FILE [options] [-- options of run]", "run all local boxes of a service file",
                "--watch --build --fresh --terminal --restart", "examples/store.toml"},
               declare_grid_command, as_typed<GridOptions>),
-      command(
-          "call",
-          {"FILE AGENT TEXT [JSON] [options]", "call an entity, or send a request to an agent",
-           "--idempotency-key --wait --box --timeout --key", "examples/store.toml kv 'get colour'"},
-          declare_call, options),
+      command("call",
+              {"FILE [AGENT] TEXT [JSON] [options]", "call a workflow, an entity or an agent",
+               "--idempotency-key --wait --box --timeout --key",
+               "shop.toml Order/17/place '{\"cents\": 450}'\n"
+               "shop.toml Order/17/result --wait 30\n"
+               "examples/store.toml kv 'get colour'"},
+              declare_call, options),
       command("status",
               {"FILE [options]", "show the health of a running service",
                "--serve --json --wait --box --probe --key", "examples/store.toml"},
               declare_status, options),
+      command("entities",
+              {"FILE [AGENT] ACTION [WHAT] [options]",
+               "list, inspect and repair workflows and entities",
+               "--status --since --all --json --yes --key",
+               "shop.toml workflows --status failed\nshop.toml show Order/17"},
+              declare_entities, options),
   };
 }
 
@@ -88,11 +96,6 @@ std::vector<Command> service_commands(const Surroundings& surroundings) {
 std::vector<Command> operator_commands(const Surroundings& surroundings) {
   const auto options = operator_options(surroundings);
   return {
-      command("entities",
-              {"FILE AGENT ACTION [WHAT] [options]",
-               "inspect an application, and resolve its parked work",
-               "--status --since --all --json --yes --key", "shop.toml shop show Order/17"},
-              declare_entities, options),
       command("apply",
               {"FILE [options]", "change a running service to match its file",
                "--yes --dry-run --delete-data --rebalance --abort --key",
@@ -173,10 +176,10 @@ std::vector<Command> testing_commands(const Surroundings& surroundings) {
                "examples/store.toml --seeds 1..20"},
               declare_sim, sim_options),
       command("explore",
-              {"FILE [options]", "search the schedules of a service's agents",
-               "--network --seconds --exhaustive --restarts --seed --seeds --replay --record "
+              {"FILE [options]", "search workflows, entities or agents for bugs",
+               "--network --seconds --exhaustive --restarts --strict --seed --replay --record "
                "--serve",
-               "examples/python/raft.toml --network unreliable"},
+               "shop.toml --strict\nexamples/python/raft.toml --network unreliable"},
               declare_explore, explore_options),
       command<PythonOptions>(
           "python", {"[arguments of Python]", "run the Python that can import ovid", "", "load.py"},
@@ -263,6 +266,18 @@ std::vector<CommandHint> command_hints(const std::string& program) {
        "press Ctrl-C where " + line("grid") + " or " + line("run") +
            " runs, which keeps the data; on a deployed host, run `systemctl stop ovid.target`"},
       {{"ps", "ls", "list", "info", "health"}, line("status FILE") + " shows a running service"},
+      {{"workflow", "workflows", "wf"},
+       line("entities FILE workflows") + " lists workflows, and " +
+           line("call FILE TYPE/KEY/METHOD") + " starts one"},
+      {{"entity", "parked", "stuck", "failed", "errors", "task", "tasks", "timers", "sends",
+        "retry", "refuse", "drop", "terminate", "forget", "describe", "inspect", "history"},
+       line("entities FILE ACTION") + " inspects and repairs workflows and entities; " +
+           line("entities --help") + " lists the actions"},
+      {{"signal", "cancel", "result", "query", "invoke"},
+       line("call FILE TYPE/KEY/METHOD") +
+           " calls an entity or a workflow; METHOD may also be a signal, `cancel` or `result`"},
+      {{"ui", "web", "dashboard"}, line("status FILE --serve") + " serves the status page"},
+      {{"doc", "docs", "man", "manual"}, line("--help") + " says where the manual is"},
       {{"log", "logs"},
        line("grid") + " and " + line("run") +
            " log to standard error; on a deployed host, use `journalctl`"},
@@ -271,9 +286,12 @@ std::vector<CommandHint> command_hints(const std::string& program) {
   };
 }
 
-constexpr Help kProgramHelp{"COMMAND [options]",
-                            "Ovid: build, simulate and run distributed services on ZeroMQ",
-                            "--help --version", "new shop"};
+constexpr Help kProgramHelp{
+    "COMMAND [options]",
+    "Ovid: build, test and run durable workflows and distributed services on ZeroMQ",
+    "--help --version", "new shop\ngrid shop/shop.toml --watch\nentities shop/shop.toml workflows",
+    "The manual begins at docs/README.md in Ovid's source tree. The Debian package\n"
+    "installs it in /usr/share/doc/ovid."};
 
 /// Every command answers these options, even one that passes all others on.
 bool is_question(std::string_view option) {

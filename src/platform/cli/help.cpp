@@ -39,6 +39,7 @@ std::string help_entry(const CLI::Option& option) {
 std::string help_text(const CLI::App& command, const std::string& name, const Help& help,
                       bool all) {
   std::string text = fmt::format("Usage: {} {}\n\n{}\n", name, help.arguments, help.summary);
+  if (!help.remark.empty()) text += fmt::format("\n{}\n", help.remark);
   std::string section;
   const auto append = [&](const std::string& heading, const std::string& entry) {
     if (std::exchange(section, heading) != heading) text += "\n" + heading + ":\n";
@@ -48,12 +49,17 @@ std::string help_text(const CLI::App& command, const std::string& name, const He
     append(each->get_group(), help_entry(each->get_name(), each->get_description()));
   for (const CLI::Option* each : command.get_options())
     if (each->get_positional()) append("Arguments", help_entry(*each));
+  text += command.get_footer();
   const std::string common = fmt::format(" {} --help-all ", help.common);
   for (const CLI::Option* each : command.get_options()) {
     const bool is_common = common.find(" " + each->get_name() + " ") != std::string::npos;
     if (!each->get_positional() && (all || is_common)) append("Options", help_entry(*each));
   }
-  return text + fmt::format("\nExamples:\n  {} {}\n", name, help.example);
+  text += "\nExamples:\n";
+  std::istringstream examples{std::string(help.example)};
+  for (std::string line; std::getline(examples, line);)
+    text += fmt::format("  {} {}\n", name, line);
+  return text;
 }
 
 }  // namespace
@@ -67,6 +73,13 @@ void add_help(CLI::App& command, const Help& help, const std::string& version) {
       [help](const CLI::App* app, const std::string& name, CLI::AppFormatMode mode) {
         return help_text(*app, name, help, mode == CLI::AppFormatMode::All);
       });
+}
+
+void add_help_entry(CLI::App& command, const std::string& heading, const std::string& term,
+                    const std::string& description) {
+  const std::string before = command.get_footer();
+  command.footer((before.empty() ? "\n" + heading + ":\n" : before) +
+                 help_entry(term, description));
 }
 
 }  // namespace ovid::app

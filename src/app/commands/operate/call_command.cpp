@@ -1,6 +1,7 @@
 #include "app/commands/operate/call_command.hpp"
 
 #include <chrono>
+#include <optional>
 #include <thread>
 #include <utility>
 #include <variant>
@@ -10,9 +11,11 @@
 
 #include "agents/entities/call.hpp"
 #include "agents/entities/json/numbers.hpp"
+#include "agents/entities/requests.hpp"
 #include "app/commands/operate/progress.hpp"
 #include "core/base/shown.hpp"
 #include "platform/cli/results.hpp"
+#include "platform/os/invocation.hpp"
 #include "platform/zeromq/now.hpp"
 #include "runtime/server/service/call_client.hpp"
 #include "runtime/server/service/grid_client.hpp"
@@ -75,6 +78,29 @@ bool spell_for_level(entities::Call& call, const OperatorOptions& options) {
   return true;
 }
 
+std::optional<entities::Reply> reply_in(const cluster::Result& result) {
+  if (result.outcome != cluster::Outcome::Replied) return std::nullopt;
+  return entities::parse_reply(result.text);
+}
+
+/// The start of a workflow replies null at once. A shard's failure is ignored, because a note must
+/// not decide the exit status.
+void note_if_workflow(CallClient& client, const OperatorOptions& options,
+                      const entities::EntityId& entity) {
+  const entities::Request visit = entities::Visit{
+      .partition = entities::partition_of(entity.key), .type = entity.type, .key = entity.key};
+  const auto reply = reply_in(client.call(options.agent, entities::text_of(visit)));
+  const auto page = reply ? cluster::decode<entities::Page>(reply->text) : std::nullopt;
+  if (!page || page->items.empty() || !page->items[0].workflow) return;
+  const std::string result =
+      fmt::format("{}/{}", entities::path_of(entity), entities::kWorkflowResultQuery);
+  print_error(with_complete_commands(
+      fmt::format("note: --wait applies only to queries; to wait for the end of this workflow, run "
+                  "`ovid call FILE {} {} --wait {}`\n",
+                  options.agent, shell_word(base::on_one_line(result)), options.wait_seconds),
+      options));
+}
+
 int call_application(CallClient& client, const OperatorOptions& options, base::Time end) {
   auto parsed = entities::parse_call(options.text +
                                      (options.arguments.empty() ? "" : " " + options.arguments));
@@ -91,13 +117,16 @@ int call_application(CallClient& client, const OperatorOptions& options, base::T
     const bool is_last = net::now() >= end;
     const cluster::Result result =
         client.call(options.agent, text_of(call), from_seconds(options.timeout_seconds));
-    const auto reply = result.outcome == cluster::Outcome::Replied
-                           ? entities::parse_reply(result.text)
-                           : std::nullopt;
+    const auto reply = reply_in(result);
     const bool repeats = reply
                              ? reply->status == entities::Status::NotYet && !is_last
                              : result.outcome == cluster::Outcome::NotExecuted && net::now() < end;
-    if (!repeats) return reply ? report_reply(*reply) : report_result(result);
+    if (repeats) continue;
+    const int status = reply ? report_reply(*reply) : report_result(result);
+    if (options.wait_seconds > 0 && reply == entities::Reply{entities::Status::Ok, "null"} &&
+        call.method != entities::kWorkflowResultQuery)
+      note_if_workflow(client, options, call.entity);
+    return status;
   }
 }
 

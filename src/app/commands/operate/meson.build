@@ -6,6 +6,7 @@ app_commands_operate_files = files(
   'call_command.cpp',
   'fatal_call.cpp',
   'file_differences.cpp',
+  'omitted_agent.cpp',
   'operator_commands.cpp',
   'progress.cpp',
   'purge_command.cpp',

@@ -4,12 +4,14 @@
 #include <charconv>
 #include <cstdlib>
 #include <string_view>
+#include <utility>
 
 #include <fmt/format.h>
 
 #include "app/commands/operate/apply_command.hpp"
 #include "app/commands/operate/backup_command.hpp"
 #include "app/commands/operate/call_command.hpp"
+#include "app/commands/operate/omitted_agent.hpp"
 #include "app/commands/operate/purge_command.hpp"
 #include "app/commands/operate/restore_command.hpp"
 #include "app/commands/operate/resume_command.hpp"
@@ -29,8 +31,10 @@ namespace {
 std::string parse_restored(OperatorOptions& options) {
   if (options.agent.find('=') == std::string::npos) {
     options.restored = {{options.agent, options.sources}};
-    return options.sources.empty() ? "a source is required: AGENT SOURCE..., or AGENT=SOURCE..."
-                                   : "";
+    if (!options.sources.empty()) return "";
+    return file_has_agent(options, options.agent)
+               ? "a source is required: AGENT SOURCE..., or AGENT=SOURCE..."
+               : agent_required(options);
   }
   std::vector<std::string> pairs = options.sources;
   pairs.insert(pairs.begin(), options.agent);
@@ -48,6 +52,22 @@ std::string parse_restored(OperatorOptions& options) {
   return is_ambiguous ? "--from-agent applies only to a restore of one agent" : "";
 }
 
+base::Error require_agent(const CLI::App& command, OperatorOptions& options) {
+  return app::is_open(command, "agent") ? base::Error(agent_required(options)) : base::Error();
+}
+
+/// No agent has a slash in its name, so a first argument with one is TYPE/KEY/METHOD.
+base::Error complete_call(const CLI::App& command, OperatorOptions& options) {
+  if (options.agent.contains('/') && app::is_open(command, "arguments")) {
+    options.arguments = std::exchange(options.text, options.agent);
+    return use_only_application(options);
+  }
+  if (!app::is_open(command, "text")) return {};
+  if (app::is_open(command, "agent") || file_has_agent(options, options.agent))
+    return base::Error("TEXT is required; for an application, it is TYPE/KEY/METHOD");
+  return base::Error(agent_required(options) + ", and then TEXT");
+}
+
 }  // namespace
 
 void declare_service(CLI::App& command, OperatorOptions& options,
@@ -59,15 +79,16 @@ void declare_service(CLI::App& command, OperatorOptions& options,
 
 void declare_call(CLI::App& command, OperatorOptions& options) {
   declare_service(command, options, run_call);
-  add_text(command, "agent", "AGENT", options.agent, "agent to call").required();
+  options.complete = complete_call;
+  add_text(command, "agent", "AGENT", options.agent, "agent to call")
+      .shown_default("the file's only application");
   add_text(command, "text", "TEXT", options.text,
-           "the request; for an application, TYPE/KEY/METHOD")
-      .required();
+           "the request; for an entity or a workflow, TYPE/KEY/METHOD");
   add_text(command, "arguments", "JSON", options.arguments, "the arguments of a method, by name");
   add_text(command, "--idempotency-key", "KEY", options.idempotency_key,
            "a retry with this key repeats the reply instead of the method");
   add_real(command, "--wait", options.wait_seconds, 0, kOperatorSecondsMax,
-           "seconds to wait for the result of a query");
+           "seconds to wait for a query, such as TYPE/KEY/result of a workflow");
   add_text(command, "--box", "BOX", options.box, "call through this box (default: any)");
   add_real(command, "--timeout", options.timeout_seconds, 0.001, kOperatorSecondsMax,
            "seconds that the agent may take to reply");
@@ -81,7 +102,8 @@ void declare_purge(CLI::App& command, OperatorOptions& options) {
 
 void declare_resume(CLI::App& command, OperatorOptions& options) {
   declare_service(command, options, run_resume);
-  add_text(command, "agent", "AGENT", options.agent, "the application").required();
+  options.complete = require_agent;
+  add_text(command, "agent", "AGENT", options.agent, "the application");
 }
 
 void declare_apply(CLI::App& command, OperatorOptions& options) {
@@ -102,15 +124,16 @@ void declare_upgrade(CLI::App& command, OperatorOptions& options) {
 
 void declare_backup(CLI::App& command, OperatorOptions& options) {
   declare_service(command, options, run_backup);
-  add_text(command, "agent", "AGENT", options.agent, "agent to back up").required();
+  options.complete = require_agent;
+  add_text(command, "agent", "AGENT", options.agent, "agent to back up");
   add_text(command, "-o,--output", "BACKUP", options.output, "backup file to write").required();
 }
 
 void declare_restore(CLI::App& command, OperatorOptions& options) {
   declare_service(command, options, run_restore);
+  options.complete = require_agent;
   add_text(command, "agent", "AGENT", options.agent,
-           "agent that receives the data; AGENT=SOURCE... restores several together")
-      .required();
+           "agent that receives the data; AGENT=SOURCE... restores several together");
   add_texts(command, "source", "SOURCE", options.sources,
             "directories of surviving boxes, a backup file, or both");
   add_text(command, "--from-agent", "NAME", options.from_agent,
@@ -125,8 +148,11 @@ void declare_restore(CLI::App& command, OperatorOptions& options) {
   add_flag(command, "--offline", options.offline, "with --dry-run: do not check a running grid");
 }
 
-std::variant<OperatorOptions, std::string> operator_options_of(OperatorOptions options,
+std::variant<OperatorOptions, std::string> operator_options_of(const CLI::App& command,
+                                                               OperatorOptions options,
                                                                const AgentKinds& kinds) {
+  if (options.complete)
+    if (const base::Error error = options.complete(command, options)) return error.text();
   if (options.offline && !options.dry_run) return "--offline needs --dry-run";
   if (options.abort && options.rebalance) return "--abort and --rebalance are mutually exclusive";
   if (options.abort && options.dry_run) return "--abort and --dry-run are mutually exclusive";
@@ -169,7 +195,7 @@ std::string with_complete_commands(std::string text, const OperatorOptions& opti
   for (const char* command : {"status", "doctor", "upgrade", "apply", "apply --abort",
                               "apply --dry-run", "apply --rebalance"})
     complete(command, "`", '`');
-  for (const char* command : {"entities", "resume"}) complete(command, " FILE ", ' ');
+  for (const char* command : {"call", "entities", "resume"}) complete(command, " FILE ", ' ');
   return text;
 }
 

@@ -9,6 +9,7 @@
 #include <variant>
 #include <vector>
 
+#include "core/base/error.hpp"
 #include "ovid/app/agent_kinds.hpp"
 #include "platform/cli/arguments.hpp"
 
@@ -42,6 +43,9 @@ struct AgentSources {
 struct OperatorOptions {
   /// Returns the exit status, or throws base::CannotStart.
   int (*run)(const OperatorOptions&) = nullptr;
+  /// If it is set, it interprets the arguments, among which AGENT may be missing. It returns a
+  /// usage error.
+  base::Error (*complete)(const CLI::App&, OperatorOptions&) = nullptr;
   /// If it is set, it returns why the command's options do not fit together, or an empty string.
   std::string (*usage_error)(const OperatorOptions&) = nullptr;
   AgentKinds kinds{};
@@ -110,7 +114,8 @@ void declare_backup(CLI::App& command, OperatorOptions& options);
 void declare_restore(CLI::App& command, OperatorOptions& options);
 
 /// The options, or a usage error.
-std::variant<OperatorOptions, std::string> operator_options_of(OperatorOptions options,
+std::variant<OperatorOptions, std::string> operator_options_of(const CLI::App& command,
+                                                               OperatorOptions options,
                                                                const AgentKinds& kinds);
 
 /// Runs the command. Returns the exit status, or throws base::CannotStart.

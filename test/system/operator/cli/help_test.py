@@ -63,6 +63,15 @@ class Help(Sandbox):
             self.assertLessEqual(set(re.findall(r"--[\w-]+", arguments)),
                                  options_in(self.ovid(command, "--help")), command)
 
+    def test_the_short_help_has_the_options_of_the_first_pages(self):
+        pages = "".join((ROOT / f"docs/applications/{name}.md").read_text()
+                        for name in ("python", "go", "javascript"))
+        lines = re.findall(r"(?m)^\$ ovid (explore|grid|call|entities) (.*)", pages)
+        self.assertGreater(len(lines), 2)
+        for command, arguments in lines:
+            self.assertLessEqual(set(re.findall(r"--[\w-]+", arguments)),
+                                 options_in(self.ovid(command, "--help")), command)
+
     def test_seed_and_seeds_agree_and_a_likely_count_is_explained(self):
         sim = "sim --nodes 2 --seconds 1 --faults none".split()
         self.assertEqual(self.ovid(*sim, "--seed", 20), self.ovid(*sim, "--seeds", "20..20"))
@@ -76,7 +85,8 @@ class Help(Sandbox):
 
     def test_commands_of_other_tools_get_a_hint(self):
         for word, hint in {"dev": "grid FILE --watch`", "start": "grid FILE`", "up": "grid FILE`",
-                           "init": "new NAME`", "stop": "Ctrl-C", "down": "Ctrl-C"}.items():
+                           "init": "new NAME`", "stop": "Ctrl-C", "down": "Ctrl-C",
+                           "workflows": "entities FILE workflows`", "signal": "call FILE"}.items():
             for words in [word], [word, "shop.toml"], ["help", word]:
                 self.assertIn(hint, self.ovid(*words, status=2))
 
@@ -103,6 +113,28 @@ class Help(Sandbox):
         self.assertEqual(self.complete("record", "--fo"), ["--for"])
         self.assertEqual(self.complete("watch", "--se"), ["--seconds"])
         self.assertEqual(self.complete("node", "--feed", ""), ["tcp", "ipc"])
+
+    def test_the_help_leads_to_workflows_and_to_the_manual(self):
+        text = self.ovid("--help")
+        self.assertIn("workflows", text.splitlines()[2])
+        self.assertTrue((ROOT / re.search(r"docs/\S+\.md", text)[0]).is_file())
+
+    def actions(self):
+        listed = re.search(r"Actions:\n((?:.+\n)+)", self.ovid("entities", "--help"))[1]
+        return [re.fullmatch(r"  (\w+) +\w.*", line)[1] for line in listed.splitlines()]
+
+    def test_each_action_has_a_line_in_the_help_and_a_hint(self):
+        error = self.ovid("entities", ROOT / "examples/store.toml", "kv", "list", status=2)
+        self.assertIn(f"expected one of {', '.join(self.actions())};", error)
+        for action in set(self.actions()) - set(self.commands()):
+            self.assertIn(" entities FILE ", self.ovid(action, status=2))
+
+    def test_completion_offers_the_actions_where_one_can_stand(self):
+        for words in "s.toml", "s.toml shop", "--json s.toml", "s.toml --key k shop":
+            self.assertEqual(self.complete("entities", *words.split(), ""), self.actions())
+        self.assertEqual(self.complete("entities", "s.toml", "wo"), ["workflows"])
+        for words in "", "--json", "--key k", "s.toml --key", "s.toml show", "s.toml shop show":
+            self.assertEqual(self.complete("entities", *words.split(), ""), [], words)
 
     def test_manual_pages_list_all_options(self):
         self.require("help2man", "--version")

@@ -72,8 +72,11 @@ def command_section(name, text, of_run):
     yield f"### ovid {name}"
     yield f"`{usage}`: {markdown(about)}."
     yield "```sh" + text.split("\nExamples:")[1].replace("\n  ", "\n") + "```"
-    if own := [(f"`{each[0]}`", each[1]) for each in entries(text) if each not in of_run]:
+    actions = entries("".join(re.findall(r"\nActions:\n((?:.+\n)+)", text)))
+    if own := [(f"`{each[0]}`", each[1]) for each in entries(text) if each not in of_run + actions]:
         yield table(("Argument", "Meaning"), own)
+    if actions:
+        yield table(("Action", "Effect"), [(f"`{name}`", about) for name, about in actions])
     if shared := [each[0].split()[0] for each in entries(text) if each in of_run]:
         yield f"It shares these options with [`ovid run`](#ovid-run): {codes(shared)}."
 
