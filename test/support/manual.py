@@ -29,6 +29,11 @@ def application_topics() -> dict[str, str]:
             for name in names}
 
 
+def section(page, heading):
+    """The text from this heading of the second level to the next one."""
+    return page.split(f"\n## {heading}\n")[1].split("\n## ")[0]
+
+
 def commands(session):
     """Each command of a console block, with the output that follows it."""
     before, *parts = re.split(r"(?m)^\$ ", session)

@@ -14,7 +14,7 @@ import urllib.request
 
 import support
 from support import ROOT, TIMEOUT, wait_until
-from support.manual import Shell
+from support.manual import Shell, section
 from support.service import Service
 from support.tutorial import follow, page
 
@@ -85,7 +85,7 @@ class Commands(unittest.TestCase):
     def test_the_examples_of_the_readme_run_outside_a_checkout(self):
         directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         readme = (ROOT / "README.md").read_text(encoding="utf-8")
-        sessions = re.findall(r"(?s)```console\n(.*?)```", readme.partition("## Run a repl")[0])
+        sessions = re.findall(r"(?s)```console\n(.*?)```", section(readme, "Find bugs in a protocol"))
         with Shell("bash", directory) as shell:
             shell.run("ovid examples")
             self.assertIn("two leaders", shell.follow("".join(sessions).replace("build/", "")))

@@ -10,14 +10,15 @@ import unittest
 
 from support import OVID, PATIENCE, ROOT, TIMEOUT, isolate, wait_until
 from support.cluster import Cluster
-from support.manual import Shell
+from support.manual import Shell, section
 from support.processes import running_boxes
 
 
 class Readme(unittest.TestCase):
     def test_the_store_serves_while_a_replica_is_dead(self):
         readme = (ROOT / "README.md").read_text(encoding="utf-8")
-        first, *session = re.search(r"(?s)(\$ build/ovid grid .*?)```", readme)[1].splitlines()
+        store = section(readme, "Keep Redis data when a machine fails")
+        first, *session = re.search(r"(?s)```console\n(.*?)```", store)[1].splitlines()
         steps = [(line[2:], reply) for line, reply in zip(session[::2], session[1::2])]
         status = f"build/ovid status examples/store.toml --wait {PATIENCE}"
         with Cluster() as cluster:
