@@ -76,6 +76,7 @@ func (c Check) FurtherCalls(allowed bool) Check {
 func assertion(name, kind string, f func(*World) error) Check {
 	return newCheck(name, kind, func(w *World, rep *reply) error {
 		if err := f(w); err != nil {
+			rep.place = definitionOf(reflect.ValueOf(f))
 			return fmt.Errorf("%v", err) // Even a Refused is a failure here.
 		}
 		rep.Holds = true

@@ -150,10 +150,9 @@ func (s *workflowStep) checkTransforms(args reflect.Value) error {
 	if err != nil || new(encoder).arguments(function.parameters, again[0]) == once {
 		return nil
 	}
-	code := runtime.FuncForPC(function.function.Pointer())
-	file, line := code.FileLine(code.Entry())
 	return s.reportHazard(fmt.Sprintf("it gets an argument that its type transforms again whenever "+
-		"it is stored, as by a restart (%s:%d); convert it in the function instead", path.Base(file), line))
+		"it is stored, as by a restart (%s); convert it in the function instead",
+		definitionOf(function.function)))
 }
 
 func (s *sourceScan) hazardIn(function *handler) (text string) {

@@ -149,7 +149,7 @@ func (p *program) report(ctx context.Context, req *request, err error) {
 		failure.EntityType = t.name
 	}
 	if panicked, ok := err.(*tracedError); ok {
-		failure.Stack = panicked.traceback
+		failure.Stack = panicked.stack.String()
 	}
 	p.reports.add(func() { p.OnFailure(ctx, failure) })
 }

@@ -236,7 +236,7 @@ func (a *testAttempt) callFake(service AnyOutside, method, args any, call func(a
 				text = "panic"
 			}
 			// The reply keeps the mistake even if Func recovers.
-			rep.Mistake = orDefault(rep.Mistake, label+": "+text)
+			rep.Mistake = orDefault(rep.Mistake, withPlace(label+": "+text, traceback().place()))
 			panic(mistake{errors.New(rep.Mistake)})
 		}
 	}()

@@ -286,7 +286,7 @@ func (s *Sandbox[E]) Attempt(task AnyTask, index int) error {
 				return err
 			}
 		}
-		return fmt.Errorf("%w: %s", ErrAttemptFailed, rep.Error)
+		return fmt.Errorf("%w: %s", ErrAttemptFailed, withPlace(rep.Error, rep.place))
 	case rep.Unstorable != "" && open.Then != nil:
 		return errors.New(rep.Unstorable)
 	default:

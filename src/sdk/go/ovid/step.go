@@ -255,8 +255,11 @@ func (p *program) handle(req *request, rep *reply) error {
 // call returns the handler's result as JSON.
 func (h *handler) call(entity reflect.Value, ctx *Context, args []reflect.Value) (string, error) {
 	out := h.function.Call(append([]reflect.Value{entity, reflect.ValueOf(ctx)}, args...))
-	if err := errorIn(out); err != nil || h.result == nil {
+	if err := errorIn(out); err != nil {
+		ctx.reply.place = h.origin()
 		return "null", err
+	} else if h.result == nil {
+		return "null", nil
 	}
 	form := clientForm
 	if ctx.request.ReplyTo != nil {

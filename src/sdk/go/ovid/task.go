@@ -296,6 +296,9 @@ func (p *program) runTask(ctx context.Context, req *request, rep *reply) error {
 	var out []reflect.Value
 	run := func(ctx context.Context) {
 		out = t.function.Call([]reflect.Value{reflect.ValueOf(ctx), attempt, args[0]})
+		if errorIn(out) != nil {
+			rep.place = originOf("task "+t.name, t.function)
+		}
 	}
 	switch {
 	case req.Type == "task":
@@ -317,6 +320,9 @@ func (p *program) runTask(ctx context.Context, req *request, rep *reply) error {
 		return fmt.Errorf("testing task %s, which has Uses, %s", t.name, needsNewerBox)
 	case !t.fake.IsNil():
 		out = t.fake.Call([]reflect.Value{reflect.ValueOf(p.newRand(req, rep)), attempt, args[0]})
+		if errorIn(out) != nil {
+			rep.place = originOf("the Fake of task "+t.name, t.fake)
+		}
 	case t.result.Type == typeOf[None]():
 		rep.Result = "{}"
 		return nil

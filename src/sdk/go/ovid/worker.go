@@ -136,6 +136,7 @@ type reply struct {
 	RetryAfter  *float64 `json:"retry_after,omitempty"`
 	hasReturned bool     // A task has done its work, so any later failure is one of its result.
 	err         error    // what the application's code has returned, or a *tracedError
+	place       string   // where Error has occurred, if that is known
 }
 
 type callsRead struct {
@@ -387,7 +388,10 @@ func (w *worker) repeat(req *request) {
 	})
 }
 
-func (w *worker) send(rep *reply) { w.write(rep.ID, rep) }
+func (w *worker) send(rep *reply) {
+	rep.Error = withPlace(rep.Error, rep.place)
+	w.write(rep.ID, rep)
+}
 
 func (w *worker) write(id uint64, message any) {
 	if !w.tryWrite(message) {
@@ -462,11 +466,13 @@ func (p *program) answer(ctx context.Context, req *request, send func(*reply)) {
 	}()
 	defer func() {
 		if value := recover(); !returned {
-			rep.Error, rep.Traceback = fmt.Sprintf("panic: a value of type %T", value), traceback()
+			stack := traceback()
+			rep.Error = fmt.Sprintf("panic: a value of type %T", value)
+			rep.Traceback, rep.place = stack.String(), stack.place()
 			if text, ok := describePanic(value); ok {
 				rep.Error = "panic: " + text
 			}
-			rep.err = &tracedError{rep.Error, rep.Traceback, value}
+			rep.err = &tracedError{rep.Error, stack, value}
 			if m, ok := value.(mistake); ok && req.Type == "attempt" {
 				rep.Mistake = orDefault(rep.Mistake, m.Error())
 			}

@@ -262,6 +262,7 @@ func (s *workflowStep) signal(h *handler, workflow, args reflect.Value) error {
 	}
 	out := h.function.Call([]reflect.Value{workflow, reflect.ValueOf(&SignalContext{s.Context}), args})
 	if err := errorIn(out); err != nil {
+		s.reply.place = h.origin()
 		return err
 	}
 	if must(s.owner.state.encode(s.owner.name, workflow.Elem())) != s.fields {
@@ -382,7 +383,7 @@ func (s *workflowStep) advance() error {
 		}
 		if err != nil {
 			if traced, ok := err.(*tracedError); ok {
-				s.reply.Traceback = traced.traceback
+				s.reply.Traceback, s.reply.place = traced.stack.String(), traced.stack.place()
 			}
 			s.reply.err = err // Only the failure hook gets it, since it may wrap a refusal.
 			s.failure = fmt.Errorf("%s: %s", s.owner.function.label, err.Error())
@@ -419,9 +420,11 @@ func (s *workflowStep) replay() (hasRestarted bool, err error) {
 	returned := errorIn(c.results)
 	end, hasRestarted := refusalOutcome(returned), c.restart != nil && errors.Is(returned, c.restart)
 	if asInAnyCopy(returned, new(GaveUp)) {
+		s.reply.place = function.origin()
 		return false, fmt.Errorf("the work may have happened, so the function must handle "+
 			"ovid.GaveUp: %w", returned)
 	} else if returned != nil && end == nil && !hasRestarted {
+		s.reply.place = function.origin()
 		return false, returned
 	}
 	if err := c.checkEnd(hasRestarted); err != nil {
@@ -493,7 +496,8 @@ func (p *program) dryRun(workflow *loadedEntity, req *request, rep *reply) error
 	before, awaits := s.fields, s.record.Awaits
 	s.pending = s.record.members() // Only a real step decides an open First.
 	err = s.advance()
-	if rep.Traceback = discarded.Traceback; err != nil || s.record.Awaits != awaits {
+	rep.Traceback, rep.place = discarded.Traceback, discarded.place
+	if err != nil || s.record.Awaits != awaits {
 		return err
 	}
 	for _, f := range t.state.fields {

@@ -2,7 +2,7 @@
 
 import { setImmediate } from "node:timers/promises";
 
-import { checksExcept, worldOf } from "./checks.mjs";
+import { checksExcept, placeOfCheck, worldOf } from "./checks.mjs";
 import { constantsOf } from "./constants.mjs";
 import {
   byStoredName,
@@ -17,7 +17,6 @@ import {
   copyAdvice,
   ERROR_LENGTH_MAX,
   fail,
-  failure,
   isDelay,
   isInstance,
   isRecord,
@@ -42,12 +41,15 @@ import { Hooks } from "./hooks.mjs";
 import { Fake, FakedAttempt } from "./outside.mjs";
 import { Placeholders } from "./placeholders.mjs";
 import { Attempt, services, Task } from "./task.mjs";
+import { locatedFailure, placeOfError } from "./tracebacks.mjs";
 import { encodeResult } from "./values.mjs";
 
-function outcomeOfThrown({ access, label }, error, { level, reply_to: isAwaited }) {
-  if (!isInstance(error, NotYet)) return refusalOrFailure(error, isAwaited ? level : 0);
+function outcomeOfThrown({ access, label }, error, { level, reply_to: isAwaited }, describe) {
+  if (!isInstance(error, NotYet)) return refusalOrFailure(error, isAwaited ? level : 0, describe);
   if (access === "query") return { not_yet: reasonOf(error) };
-  return { error: `${label} has thrown NotYet, which only a query may throw` };
+  return {
+    error: `${label} has thrown NotYet, which only a query may throw${placeOfError(error)}`,
+  };
 }
 
 const wordIn = (name) => new RegExp(`(?<![\\w$])${name.replace(/\W/g, "\\$&")}(?![\\w$])`);
@@ -57,7 +59,7 @@ export class Application {
   #entries = new Map(); // The `name` and the `storedName` of each class and task.
   #running = new Set();
   #features = [];
-  texts = []; // The sources of the application's own modules.
+  sources; // The program's Sources, in a worker.
   #fakes = new Map(); // The classes of the tasks' fakes, by name.
 
   constructor({
@@ -154,10 +156,11 @@ export class Application {
         methods: type.methods.map(describeMethod),
       })),
       tasks,
-      checks: this.checks.map(({ name, kind, furtherCalls }) => ({
-        name,
-        kind,
-        further_calls: furtherCalls,
+      checks: this.checks.map((check) => ({
+        name: check.name,
+        kind: check.kind,
+        further_calls: check.furtherCalls,
+        place: placeOfCheck(check).slice(2, -1) || undefined,
       })),
       unlisted_checks: unlessEmpty(checksExcept(this.checks)),
       story: Boolean(this.story),
@@ -263,7 +266,7 @@ export class Application {
     } catch (error) {
       if (request.type === "task") this.hooks.report(request, error);
       const isInvalid = isInstance(error, Mismatch) && request.type === "handle";
-      return isInvalid ? { invalid: reasonOf(error) } : failure(error);
+      return isInvalid ? { invalid: reasonOf(error) } : locatedFailure(error);
     }
   }
 
@@ -280,8 +283,10 @@ export class Application {
     const entity = type.decode(step, this.stored(request, readTable));
     for (const { name } of type.tables) entity[name].entries();
     if (!type.isWorkflow) return {};
-    const mentions = (name) => this.texts.some((text) => wordIn(name).test(text));
-    return type.verify(step, entity, request.state, mentions).then(() => ({}), failure);
+    const mentions = (name) => this.sources?.texts.some((text) => wordIn(name).test(text));
+    return type
+      .verify(step, entity, request.state, mentions)
+      .then(() => ({}), this.#describer(type.start));
   }
 
   /** Throws unless the stored arguments fit their task or method, and runs neither. */
@@ -327,18 +332,25 @@ export class Application {
       if (end instanceof Promise) {
         return end
           .then((end) => this.#outcome(step, end))
-          .catch((error) => this.#handlerThrew(method, error, request))
+          .catch((error) => this.#handlerThrew(step, method, error, request))
           .then((outcome) => this.#completed(step, outcome, choices));
       }
       outcome = step.isQuery ? { result: end.result } : this.#outcome(step, end);
     } catch (error) {
-      outcome = this.#handlerThrew(method, error, request);
+      outcome = this.#handlerThrew(step, method, error, request);
     }
     return this.#completed(step, outcome, choices);
   }
 
-  #handlerThrew(method, error, request) {
-    const outcome = outcomeOfThrown(method, error, request);
+  /** Returns a function that describes what the function `body` has thrown. */
+  #describer({ label, body }) {
+    const origin = () => [label, this.sources?.definitionOf(body)].filter(Boolean).join(", ");
+    return (error) => locatedFailure(error, () => ` (in ${origin()})`);
+  }
+
+  #handlerThrew(step, method, error, request) {
+    const describe = this.#describer(step.hasReplayed ? method.type.start : method);
+    const outcome = outcomeOfThrown(method, error, request, describe);
     this.hooks.keepError(request, error, outcome);
     return outcome;
   }
@@ -351,7 +363,7 @@ export class Application {
     if (!step.hasTicks || outcome.error) return outcome;
     const { log, used_time } = outcome;
     const afterTicks = () =>
-      step.lateUse ? { ...failure(step.lateUse), log, choices, used_time } : outcome;
+      step.lateUse ? { ...locatedFailure(step.lateUse), log, choices, used_time } : outcome;
     return setImmediate().then(afterTicks);
   }
 
@@ -410,15 +422,16 @@ export class Application {
     } catch (error) {
       const reason = isInstance(error, Unstorable)
         ? shortened(error.message, ERROR_LENGTH_MAX)
-        : `${path} cannot be encoded: ${failure(error).error}`;
+        : `${path} cannot be encoded: ${locatedFailure(error).error}`;
       if (this.#features.includes("unstorable_results")) return { unstorable: reason };
       return { error: `${needsNewerBox("parking an unstorable result")}; ${reason}` };
     }
   }
 
   /** Returns the reply for a task that has thrown. */
-  #thrown(error, level = undefined) {
-    const reply = refusalOrFailure(error, level);
+  #thrown({ name, run }, error, level = undefined) {
+    const describe = this.#describer({ label: `task ${name}`, body: run });
+    const reply = refusalOrFailure(error, level, describe);
     const seconds = unlessThrown(() => error instanceof RetryAfter && error.seconds);
     if (!isDelay(seconds)) return reply;
     if (this.#features.includes("retry_after")) return { error: reply.error, retry_after: seconds };
@@ -443,7 +456,7 @@ export class Application {
         return reply;
       } catch (error) {
         if (!isInstance(error, Refused)) report(error);
-        return this.#thrown(error, request.level ?? 0);
+        return this.#thrown(task, error, request.level ?? 0);
       }
     };
     this.#running.add(attempt);
@@ -466,7 +479,7 @@ export class Application {
     );
     return faked.run({ isAlone: true }).then(({ value, ...outcome }) => ({
       ...("error" in outcome
-        ? this.#thrown(outcome.error)
+        ? this.#thrown(attempt.task, outcome.error)
         : this.#returned(value, `the result of ${name}`)),
       calls: faked.calls,
       mistake: faked.mistake && shortened(faked.mistake.message, ERROR_LENGTH_MAX),
@@ -492,12 +505,13 @@ export class Application {
       if (isInstance(result, Refused) || isInstance(result, RetryAfter)) throw result;
       return { ...this.#returned(result, `the fake of ${task.name}`), choices };
     } catch (error) {
-      return { ...this.#thrown(error), choices };
+      return { ...this.#thrown({ name: task.name, run: task.fake }, error), choices };
     }
   }
 
   #check(request, readTable) {
-    const { name, holds, goal, isCondition } = this.checks[request.check];
+    const check = this.checks[request.check];
+    const { name, holds, goal, isCondition } = check;
     const read = new Set();
     const callsRead = new Map();
     const sessions = [];
@@ -511,7 +525,7 @@ export class Application {
     try {
       return { holds: passes(holds), goal_holds: goal && passes(goal), ...readings() };
     } catch (error) {
-      return { ...failure(error), ...readings() };
+      return { ...locatedFailure(error, () => placeOfCheck(check)), ...readings() };
     } finally {
       for (const session of sessions) session.isOpen = false;
     }
@@ -567,7 +581,7 @@ export class Application {
       synchronous("the workload", this.workload({ number: caller, round, random, unique, call }));
       return { calls, choices };
     } catch (error) {
-      return { ...failure(error), choices };
+      return { ...locatedFailure(error), choices };
     }
   }
 }

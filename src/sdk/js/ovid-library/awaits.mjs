@@ -11,6 +11,7 @@ import { fail, failure, GaveUp, isInstance, Refused } from "./errors.mjs";
 import { stackOf } from "./exemptions.mjs";
 import { noteHazard } from "./hazards.mjs";
 import { placeIn } from "./sources.mjs";
+import { placeOfError } from "./tracebacks.mjs";
 
 const AWAITS_MAX = 20_000; // A loop over handles that have ended adds no entry to the journal.
 const MISTAKES_MAX = 1000;
@@ -216,8 +217,8 @@ export class Thread {
     this.#unheard.clear();
     await undefined; // The handlers of the rejected promises run first.
     if (rejections.length === 0) return;
-    const { error, traceback } = failure(rejections[0]);
-    const place = placeIn(traceback, { isOfError: true });
+    const { error } = failure(rejections[0]);
+    const place = placeOfError(rejections[0]);
     const remedy = "write await before the helper, and use try in place of then";
     noteHazard(this.step, `left a rejection unhandled, ${error}`, place, remedy);
     if (this.step.hazard) throw this.step.hazard;

@@ -21,12 +21,17 @@ export const sometimes = (holds) => declare("sometimes", holds, { isCondition: t
 export const constraint = (holds) => declare("constraint", holds, { isCondition: true });
 export const leadsTo = (holds, goal) => declare("leads_to", holds, { goal, isCondition: true });
 
+const areEqual = (one, other) =>
+  one.kind === other.kind && one.holds === other.holds && one.goal === other.goal;
+
+/** Returns where a check is declared, such as " (checks.mjs:7)", if that is known. */
+export const placeOfCheck = (wanted) =>
+  placeIn(made.find(({ check }) => areEqual(check, wanted))?.error.stack);
+
 /** Names the other checks that the process has made, as in "invariant (checks.mjs:7)". */
 export function checksExcept(listed) {
-  const isListed = ({ kind, holds, goal }) =>
-    listed.some((each) => each.kind === kind && each.holds === holds && each.goal === goal);
   return made
-    .filter(({ check }) => !isListed(check))
+    .filter(({ check }) => !listed.some((each) => areEqual(each, check)))
     .map(({ check, error }) => (check.holds?.name || check.kind) + placeIn(error.stack));
 }
 

@@ -130,6 +130,7 @@ export class Step {
   codeVersion;
   level;
   isDryRun = false;
+  hasReplayed = false; // The workflow's function has begun to run.
   replay; // The replay, while the workflow's function runs.
   mistake; // This error of noteMistake fails a replay, whatever the function catches.
   sendsBeforeRestart; // A number if the workflow has restarted.

@@ -205,23 +205,28 @@ export function stackTrace() {
 export const shortened = (text, length) =>
   text.length > length ? `${text.slice(0, length)}...` : text;
 
-/** Leaves out an error's other properties, since those of an HTTP client have its credentials. */
-function stacksOf(error) {
+/** Returns a thrown value, and after it those that have caused it. */
+export function withCauses(error) {
   const chain = new Set([error]);
   for (const each of chain) {
     if (chain.size >= CAUSES_MAX || !(each instanceof Error)) continue;
     const members = each instanceof AggregateError ? each.errors.slice(0, CAUSES_MAX) : [];
     for (const cause of [each.cause, ...members]) if (cause !== undefined) chain.add(cause);
   }
+  return [...chain];
+}
+
+/** Leaves out an error's other properties, since those of an HTTP client have its credentials. */
+function stacksOf(error) {
   const stackOf = (each) => {
     if (!(each instanceof Error)) return inspect(each, { depth: 0 });
     return `${each.stack ?? each}${each.code === undefined ? "" : `\n  code: ${show(each.code)}`}`;
   };
-  return [...chain].map(stackOf).join("\ncaused by ");
+  return withCauses(error).map(stackOf).join("\ncaused by ");
 }
 
-/** Describes any thrown value, and never throws. */
-export function failure(error) {
+/** Describes any thrown value, and never throws. `reduce` can remove parts of the traceback. */
+export function failure(error, reduce = (traceback) => traceback) {
   const details = unlessThrown(() => (error instanceof Error ? stacksOf(error) : inspect(error)));
   const summary = unlessThrown(() =>
     error instanceof Error ? `${error.name}: ${error.message}` : undefined,
@@ -229,7 +234,7 @@ export function failure(error) {
   const text = summary || details || "a value that cannot be shown was thrown";
   return {
     error: shortened(text, ERROR_LENGTH_MAX),
-    traceback: shortened(details || text, TRACEBACK_LENGTH_MAX),
+    traceback: shortened(reduce(details || text), TRACEBACK_LENGTH_MAX),
   };
 }
 
@@ -241,8 +246,8 @@ export function reasonOf(error) {
 /** From this level on, a record may have `gather`, the class of a refusal, and what stops work. */
 export const STOPPING_LEVEL = 6;
 
-export function refusalOrFailure(error, level = STOPPING_LEVEL) {
-  if (!isInstance(error, Refused)) return failure(error);
+export function refusalOrFailure(error, level = STOPPING_LEVEL, describe = failure) {
+  if (!isInstance(error, Refused)) return describe(error);
   return {
     refusal: reasonOf(error),
     refusal_class: level >= STOPPING_LEVEL ? unlessThrown(() => classNamesOf(error)) : undefined,

@@ -3,8 +3,8 @@
 import { AsyncResource } from "node:async_hooks";
 import { setTimeout as delay } from "node:timers/promises";
 
-import { fail, failure, show } from "./errors.mjs";
-import { withOwnFrames } from "./tracebacks.mjs";
+import { fail, show } from "./errors.mjs";
+import { locatedFailure } from "./tracebacks.mjs";
 
 const OPEN_REPORTS_MAX = 1000;
 const KEPT_ERRORS_MAX = 256;
@@ -12,7 +12,7 @@ const BACKGROUND_SECONDS = 60; // An error tracker sends its report after the ho
 
 /** Logs an error that nothing else handles. */
 export function logError(what, error) {
-  process.stderr.write(`${what}: ${withOwnFrames(failure(error).traceback)}\n`);
+  process.stderr.write(`${what}: ${locatedFailure(error).traceback}\n`);
 }
 
 async function callHook(name, hook, ...args) {

@@ -21,6 +21,7 @@ import {
 import { installGuards, tested } from "./hazards.mjs";
 import { placeIn } from "./sources.mjs";
 import { services } from "./task.mjs";
+import { placeOfError } from "./tracebacks.mjs";
 import { attemptArguments, encodeForClient } from "./values.mjs";
 
 const FAKE_CALLS_MAX = 1000;
@@ -239,7 +240,7 @@ export class FakedAttempt {
   /** Ends the attempt with a mistake, whatever the body catches. Returns an error to throw. */
   reject(problem, cause = undefined) {
     const error = new Error(
-      `${this.#label} ${problem}${placeIn(stackTrace())}`,
+      `${this.#label} ${problem}${placeOfError(cause) || placeIn(stackTrace())}`,
       cause && { cause },
     );
     if (!this.#isOver) this.mistake = error;

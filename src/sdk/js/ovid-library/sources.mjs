@@ -62,7 +62,7 @@ export function placeIn(stack, { isOfError = false } = {}) {
   const places = Array.from(String(stack).matchAll(/(file:)?(\/.*):(\d+):(\d+)\)?$/gm));
   for (const [, scheme, name, line, column] of places) {
     const path = (scheme && unlessThrown(() => fileURLToPath(scheme + name))) || name;
-    if (!/\.[cm]?[jt]s$/.test(path) || isLibraryFile(path)) continue;
+    if (!/\.[cm]?[jt]sx?$/.test(path) || isLibraryFile(path)) continue;
     const original = originalOf({ path, line, column });
     if (!original) {
       if (isOfError || name !== places[0][2]) return ` (${basename(path)}:${line})`;
@@ -129,7 +129,8 @@ export class Sources {
   #hashed = "";
   #importedLength; // The length of the hashed text that is imported by literal names.
   #named = []; // Each of these functions adds the modules that one module names.
-  texts = []; // The application's own modules, without this library.
+  #own = new Map(); // The text of each of the application's own modules, by its real path.
+  #definitions = new WeakMap(); // The results of `definitionOf`.
 
   constructor(main) {
     this.#add(main, realPath(main));
@@ -146,6 +147,31 @@ export class Sources {
       for (const add of this.#named.splice(0)) add();
       scanRest();
     }
+  }
+
+  /** Returns the application's own modules, without this library. */
+  get texts() {
+    return [...this.#own.values()];
+  }
+
+  /** Returns where a function begins, such as "shop.mjs:17", if its text occurs exactly once. */
+  definitionOf(body) {
+    if (typeof body !== "function") return undefined;
+    const find = () => {
+      // Node.js replaces the types of TypeScript with spaces, and sometimes with a semicolon.
+      const escaped = String(body).replace(/[$()*+.?[\\\]^{|}]/g, "\\$&");
+      const pattern = new RegExp(escaped.replace(/[^\S\n]|;/g, "[^]"), "g");
+      const [only, other] = [...this.#own].flatMap(([path, text]) =>
+        Array.from(text.matchAll(pattern), ({ index }) => {
+          const lines = text.slice(0, index).split("\n");
+          return { path, line: lines.length, column: lines.at(-1).length + 1 };
+        }),
+      );
+      const place = only && !other && (originalOf(only) || only);
+      return place && `${basename(place.path)}:${place.line}`;
+    };
+    if (!this.#definitions.has(body)) this.#definitions.set(body, unlessThrown(find));
+    return this.#definitions.get(body);
   }
 
   /**
@@ -174,7 +200,7 @@ export class Sources {
     if ([".json", ".node"].includes(extname(source))) return;
     // A bundle has this library within it, whose numbers must not count as the application's.
     const isLibrary = isLibraryFile(source) || text.includes(String(foldedTokensOf));
-    if (!isLibrary) this.texts.push(text);
+    if (!isLibrary) this.#own.set(source, text);
     const scope = packageOf(source);
     const addFile = (name) => this.#addImported(dirname(path), dirname(source), name);
     if (scope.file && extname(source) === ".js") addFile(scope.file);

@@ -9,17 +9,18 @@ import { fileURLToPath } from "node:url";
 
 import { Application } from "./application.mjs";
 import { hasAsyncLogger } from "./entity.mjs";
-import { fail, failure, unlessThrown } from "./errors.mjs";
+import { fail, unlessThrown } from "./errors.mjs";
 import { logError } from "./hooks.mjs";
 import { allowRealServices } from "./outside.mjs";
 import { noteServed } from "./sandbox.mjs";
 import { Sources } from "./sources.mjs";
-import { withOwnFrames } from "./tracebacks.mjs";
+import { locatedFailure } from "./tracebacks.mjs";
 
 const PROTOCOL = 1;
 const DESCRIPTOR = 3;
 const LINE_BYTES_MAX = 64 * 2 ** 20;
 const READS_PER_TURN = 64;
+const STACK_FRAMES_MAX = 200; // With V8's ten, a package's frames often displace the application's.
 const PENDING_WRITES_MS = 250; // An idle connection would keep the process from exiting by itself.
 
 /** Returns a function that takes the next bytes of the stream, and returns complete requests. */
@@ -36,7 +37,6 @@ function requestParser() {
 
 function replyLine({ id }, reply) {
   reply.id = id;
-  reply.traceback &&= withOwnFrames(reply.traceback);
   // A lone surrogate, as in a text that was cut short, would make the line malformed.
   const repair = (text) =>
     text.replace(/(\\\\)|\\ud[89a-f]../g, (_, backslash) => backslash ?? "\ufffd");
@@ -145,6 +145,7 @@ async function work(file, definition) {
     stream._handle?.setBlocking?.(true);
     stream.on("error", () => {});
   }
+  Error.stackTraceLimit = Math.max(Error.stackTraceLimit, STACK_FRAMES_MAX);
   await setImmediate(); // The rest of the main module runs first.
   process.on("uncaughtException", (error) => logError("uncaught exception", error));
   process.on("unhandledRejection", (error) => logError("unhandled rejection", error));
@@ -156,7 +157,7 @@ async function work(file, definition) {
       application = new Application(definition);
       const description = application.greet(features);
       const sources = new Sources(file);
-      application.texts = sources.texts;
+      application.sources = sources;
       if (role !== "tasks" && wantsConstants) {
         Object.assign(
           description,
@@ -165,7 +166,7 @@ async function work(file, definition) {
       }
       return { protocol: PROTOCOL, ...sources.describe(kept), pipelining: true, ...description };
     } catch (error) {
-      return { protocol: PROTOCOL, ...failure(error) };
+      return { protocol: PROTOCOL, ...locatedFailure(error) };
     }
   };
   const socket = new BlockingSocket();

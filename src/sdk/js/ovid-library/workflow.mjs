@@ -435,7 +435,7 @@ class WorkflowType extends EntityType {
     const workflow = super.decode(step, { state: journal.fields && textOf(journal.fields) });
     installGuards();
     const replay = new Replay(this, step, { isTraced });
-    Object.assign(step, { replay, isOpen: true });
+    Object.assign(step, { replay, isOpen: true, hasReplayed: true });
     try {
       const end = await replay.perform(() => this.start.body.apply(workflow, args));
       return { ...end, fields: this.encode(workflow) };

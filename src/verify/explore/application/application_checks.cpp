@@ -194,7 +194,9 @@ class ApplicationChecker final : public agent::Promises,
     code_.set_traceback(verdict.traceback);
     if (verdict.holds) return std::nullopt;
     failed_ = check.label;
-    return check.label + (verdict.error.empty() ? " returned false" : ": " + verdict.error);
+    if (!verdict.error.empty()) return check.label + ": " + verdict.error;
+    const std::string& place = code_.checks[check.index].place;
+    return check.label + " returned false" + (place.empty() ? "" : " (" + place + ")");
   }
 
   CheckStatus status_of(const AgentCheck& check) {

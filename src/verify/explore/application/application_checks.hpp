@@ -24,6 +24,7 @@ class ApplicationChecks {
     std::string name;  ///< unique within the application
     Kind kind = Kind::Invariant;
     std::optional<bool> allows_further_calls{};
+    std::string place{};  ///< the file and line of its declaration, or empty
   };
   struct Verdict {
     bool holds = false;

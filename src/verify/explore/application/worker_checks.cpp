@@ -26,6 +26,7 @@
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
+#include "core/base/words.hpp"
 #include "runtime/workers/worker_application.hpp"
 #include "verify/explore/application/application_checks.hpp"
 #include "verify/explore/application/repeated_steps.hpp"
@@ -101,10 +102,11 @@ std::string loosely_bound(const entities::Schema& schema, const entities::Event&
   return fmt::format("[{}]", fmt::join(values, ","));
 }
 
-/// A traceback of JavaScript already begins with its error.
+/// A traceback of JavaScript already begins with its error, and has the error's place in a frame.
 std::string with_traceback(const std::string& error, const nlohmann::json& reply) {
   const auto traceback = reply_field<std::string>(reply, "traceback");
-  return traceback.starts_with(error) ? traceback : error + '\n' + traceback;
+  const std::string_view first_line = base::halves_of(traceback, '\n').first;
+  return !first_line.empty() && error.contains(first_line) ? traceback : error + '\n' + traceback;
 }
 
 /// No check can read a journal, and without it many states of a workflow are equal.
@@ -280,6 +282,7 @@ class CheckedWorker final : public entities::Decorator, public ApplicationChecks
     check.kind = static_cast<Kind>(found - kCheckKindNames.begin());
     if (!described.value("further_calls", nlohmann::json()).is_null())
       check.allows_further_calls = described.at("further_calls").get<bool>();
+    check.place = reply_field<std::string>(described, "place");
     if (std::ranges::count(checks, check.name, &Check::name) > 0)
       check.name += fmt::format(" ({})", checks.size() + 1);
     checks.push_back(std::move(check));

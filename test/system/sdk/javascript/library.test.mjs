@@ -30,7 +30,9 @@ test("the process for handlers", async (t) => {
     assert.deepEqual([name, storedName, hello.code_version], ["Cart", "Basket", 2]);
     const served = methods.filter(({ access }) => access === "public").map(({ name }) => name);
     assert.deepEqual(served, ["addItem", "attach", "cancel", "draw", "fail", "print"]);
-    assert.deepEqual(hello.checks[2], { name: "ends", kind: "at_end", further_calls: false });
+    const { place, ...check } = hello.checks[2];
+    assert.deepEqual(check, { name: "ends", kind: "at_end", further_calls: false });
+    assert.match(place, /^program\.mjs:\d+$/);
     const { description, parameters } = methods.find(({ name }) => name === "attach");
     assert.deepEqual([hello.types[0].description, description], ["Holds items.", "Adds a note."]);
     assert.deepEqual(parameters[0].schema, {
@@ -99,7 +101,7 @@ test("the process for handlers", async (t) => {
 
   await t.test("fails one call at an exception, with well-formed text", async () => {
     const { error, traceback } = await call("fail", '["🍵"]');
-    assert.equal(error, "RangeError: \ufffd");
+    assert.match(error, /^RangeError: \ufffd \(program\.mjs:\d+\)$/);
     assert.match(traceback, /Cart\.fail .*program\.mjs:\d+/);
   });
 
@@ -162,7 +164,8 @@ test("the process for handlers", async (t) => {
     const check = (index, world = {}) => ask({ type: "check", check: index, world });
     assert.deepEqual([(await check(0)).holds, (await check(2)).holds], [true, false]);
     const failed = await check(0, { entities: [{ ...cart, state: "{}" }] });
-    assert.deepEqual([failed.error, failed.read], ["Error: too many", ["entities"]]);
+    assert.match(failed.error, /^Error: too many \(program\.mjs:\d+\)$/);
+    assert.deepEqual(failed.read, ["entities"]);
     const calls = [{ ...cart, method: "addItem", arguments: '["tea"]', result: "null" }];
     const liveness = await check(1, { calls });
     assert.deepEqual([liveness.holds, liveness.goal_holds], [true, false]);
@@ -191,7 +194,7 @@ test("tasks run concurrently, harm no other, and end with the socket", async (t)
   run("hang");
   assert.equal((await run("stray")).result, '{"attempt":2,"id":"9","key":"a","timeout":5}');
   assert.equal((await run("refuse")).refusal, "declined");
-  assert.equal((await run("throw")).error, "RangeError: broken");
+  assert.match((await run("throw")).error, /^RangeError: broken \(program\.mjs:\d+\)$/);
   assert.match((await run("set")).error, /echo\.tags is an instance of WeakSet/);
   worker.socket.end();
   assert.deepEqual(await once(worker.child, "close"), [0, null]);

@@ -63,7 +63,8 @@ test("a worker runs bodies against fakes", async (t) => {
   await t.test("gives each concurrent call a state, also after a failure", async () => {
     assert.deepEqual(items(await attempt("all")), [[1], [1, 2], [1, 2, 3]]);
     const failed = await attempt("fail");
-    assert.deepEqual([failed.error, failed.mistake], ["RangeError: full", undefined]);
+    assert.match(failed.error, /^RangeError: full \(outside\.mjs:\d+\)$/);
+    assert.equal(failed.mistake, undefined);
     assert.deepEqual(items(failed), [[1], [1, 2]]);
   });
 
@@ -145,7 +146,7 @@ test("a worker runs bodies against fakes", async (t) => {
 test("a box creates the real service once, and a sleep ends at a cancellation", async (t) => {
   const { ask } = await start(t, "tasks", PROGRAM);
   const run = (body) => ask(request("task", body));
-  assert.equal((await run("add")).error, "Error: not yet");
+  assert.match((await run("add")).error, /^Error: not yet \(outside\.mjs:\d+\)$/);
   const replies = await Promise.all(["add", "add", "sync", "nap"].map(run));
   const results = replies.map(({ result }) => JSON.parse(result));
   assert.deepEqual(results, ["real 2", "real 2", 1, true]);

@@ -23,12 +23,13 @@ def _users(frames: Iterable[traceback.FrameSummary]) -> traceback.StackSummary:
                                   if not each.filename.startswith(_INTERNAL))
 
 
-def text_of(error: BaseException, read: Callable[[Any], object] = str) -> str:
+def text_of(error: object, read: Callable[[Any], object] = str,
+            fallback: str = "<exception str() failed>") -> str:
     """Returns str(error) with its surrogates escaped, even if the class has a broken __str__."""
     try:
         return str.encode(str(read(error)), errors="backslashreplace").decode()
     except BaseException:
-        return "<exception str() failed>"
+        return fallback
 
 
 def reason_of(refusal: BaseException) -> str:
@@ -56,13 +57,15 @@ def _explained(error: BaseException, for_log: bool) -> tuple[str, str]:
         link.stack = _users(link.stack)
         members = getattr(link, "exceptions", None) or ()  # of an ExceptionGroup
         chain += filter(None, (link.__cause__, link.__context__, *members))
+    places: list[tuple[str, object]] = [(each.filename, each.lineno) for each in sorted(
+        shown.stack, key=_rank_as_place) if each.filename != "<string>"]  # generated code
     trace = _short_traceback(chain) if for_log else "".join(shown.format())
-    places: list[tuple[str, object]] = [(each.filename, each.lineno) for each in shown.stack
-                                        if each.filename != "<string>"]  # generated code
     text = str(shown).lstrip("\r\n").partition("\n")[0]
     text = text.replace("\0", "\\x00")  # A NUL would end it in C++.
     if isinstance(error, SyntaxError) and error.filename:
-        text, places = error.msg, [(error.filename, error.lineno)]
+        text = error.msg
+        if not places or not error.filename.startswith("<"):  # as "<string>" of eval()
+            places = [(error.filename, error.lineno)]
     if not text or not isinstance(error, AssertionError):
         text = f"{type(error).__name__}: {text}".removesuffix(": ")
     # Ovid's own errors end with their remedy, so they get more room.
@@ -74,6 +77,11 @@ def _explained(error: BaseException, for_log: bool) -> tuple[str, str]:
 def _is_of_library(frame: traceback.FrameSummary) -> bool:
     return frame.filename.startswith((_STANDARD_LIBRARY, "<string>")) or any(
         each in frame.filename for each in ("/site-packages/", "/dist-packages/"))
+
+
+def _rank_as_place(frame: traceback.FrameSummary) -> tuple[bool, bool]:
+    """Prefers the user's files, and then installed packages, which may have the application."""
+    return not _is_of_library(frame), "-packages/" in frame.filename and _is_of_library(frame)
 
 
 def _short_traceback(chain: list[traceback.TracebackException]) -> str:

@@ -1,0 +1,7 @@
+module example.com/causes
+
+go 1.19
+
+require ovid v0.0.0
+
+replace ovid => ../buggy/third_party/ovid
