@@ -12,7 +12,7 @@ subpackages = {
     'outcome', 'own_modules', 'task_result'],
   '_clients': ['client', 'entity_client', 'gateways', 'http_connection', 'request', 'retries',
     'retry_budget', 'streams', 'transport', 'waits', 'workflow_status'],
-  '_checks': ['declarations', 'entity_view', 'results', 'story', 'world'],
+  '_checks': ['assertions', 'declarations', 'entity_view', 'results', 'story', 'world'],
   '_agents': ['agent', 'context', 'determinism', 'durable', 'handlers', 'host', 'kind', 'replicas'],
   '_testing': ['checks', 'cluster', 'explore', 'fingerprint', 'hidden_state', 'launch', 'run',
     'sandbox', 'search', 'simulate'],

@@ -3,6 +3,7 @@ import ast
 import dis
 import functools
 import linecache
+import os
 import types
 from collections.abc import Awaitable, Iterator, ValuesView
 from typing import Any
@@ -30,6 +31,13 @@ def require_condition(check: Invariant, result: Any, none_passes: bool) -> None:
     if mistake := _mistake(check, result, none_passes):
         give_up(f"check {check.name} returned {mistake[0]}, which is never false; {mistake[1]}"
                 + _place_of(_code_of(check)))
+
+
+def false_result(check: Invariant, result: Any) -> str:
+    """Returns the violation of a check that has returned this false value."""
+    code = _code_of(check)
+    place = f" ({os.path.basename(code.co_filename)}:{code.co_firstlineno})" if code else ""
+    return f"{check.name} returned {result!r:.80}{place}"
 
 
 def _place_of(code: types.CodeType | None) -> str:

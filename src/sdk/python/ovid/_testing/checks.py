@@ -12,6 +12,7 @@ from .._agents.kind import Kind
 from .._applications.application import Application
 from .._base.ownership import is_foreign_module, names_foreign_class
 from .._base.source import imports_in
+from .._checks.assertions import keep_operands
 from .._checks.declarations import declared_except, declared_in, imports_with_checks, origins_of
 from .._checks.world import Invariant
 from .launch import TestCode
@@ -144,6 +145,8 @@ class Checks:
         self.properties = [each for each in conditions if not each.is_constraint]
         self._owners = [kind for kind, checks in self._by_kind.items() if self._any_judges(checks)]
         self._covered: dict[Kind | Application | None, bool] = {}
+        if distinct:
+            keep_operands(map(_function_of, distinct))
 
     def _any_judges(self, checks: Iterable[Invariant | Condition]) -> bool:
         return any(isinstance(each, Invariant) or self._exploring and each.leads_to

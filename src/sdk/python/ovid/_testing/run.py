@@ -7,8 +7,9 @@ from .._agents.host import Host
 from .._agents.replicas import Replicas
 from .._applications.application import Application
 from .._base.errors import explain
+from .._checks.assertions import values_in
 from .._checks.entity_view import EntityView, NoCalls, Reader
-from .._checks.results import require_condition
+from .._checks.results import false_result, require_condition
 from .._checks.world import Call, Caller, Invariant, Workload, World
 from .._native import MESSAGE_BYTES_MAX
 from .._values.codec import Payload, encode_at_most
@@ -155,12 +156,13 @@ class Run:
                 if result:
                     require_condition(each, result, none_passes=True)
                 else:
-                    self._failure = f"{each.name} returned {result!r:.80}"
+                    self._failure = false_result(each, result)
             except BaseException as error:
                 self._fail(each.name, error)
         return self._failure
 
     def _fail(self, where: str, error: BaseException) -> None:
         if not self._failure:
-            summary, self.traceback = explain(error)
+            summary, trace = explain(error)
+            self.traceback = trace + values_in(error)  # Only the summary identifies the violation.
             self._failure = f"{where}: {summary}"

@@ -8,6 +8,7 @@ from typing import Any
 from .._agents.host import Host
 from .._applications.application import Application
 from .._base.errors import explain, give_up
+from .._checks.assertions import values_in
 from .._checks.declarations import Origin, declare
 from .._checks.entity_view import Reader
 from .._checks.results import is_true
@@ -67,8 +68,8 @@ class _Watcher:
             except Exception as error:
                 if world._entities.is_incomplete:
                     return
-                give_up("{} must return a truth value: {}\n{}".format(self.__name__,
-                                                                      *explain(error)))
+                give_up("{} must return a truth value: {}\n{}".format(
+                    self.__name__, *explain(error)) + values_in(error))
             if holds != self._holds and not world._entities.is_incomplete:
                 self._holds = holds
                 self._note(self.__name__, self._holds)
@@ -268,7 +269,7 @@ class Search(ExploredRun):
                 found.append((name, is_true(p, self._world), is_true(q, self._world)))
             except BaseException as error:
                 if not self._entities.is_incomplete:
-                    give_up("{}: {}\n{}".format(name, *explain(error)))
+                    give_up("{}: {}\n{}".format(name, *explain(error)) + values_in(error))
                 found.append((name, False, False))
         return found
 
