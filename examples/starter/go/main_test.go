@@ -24,15 +24,29 @@ func TestATransferSendsTheMoney(t *testing.T) {
 	}
 }
 
+func TestAnAcceptedInvoiceIsPaid(t *testing.T) {
+	invoice := ovid.NewSandbox(entities.App, "1", entities.Invoice{})
+	issue := entities.IssueArgs{Payee: "bob", Cents: 200}
+	if err := ovid.Start(invoice, (*entities.Invoice).Issue, issue); err != nil {
+		t.Fatal(err)
+	}
+	accept := entities.AcceptArgs{Payer: "alice"}
+	if _, err := ovid.Deliver(invoice, (*entities.Invoice).Accept, accept); err != nil {
+		t.Fatal(err)
+	}
+	if err := invoice.Answer((*entities.Account).Transfer, "alice", nil); err != nil {
+		t.Fatal(err)
+	}
+	if result, err := invoice.State.Outcome(); result != "paid by alice" {
+		t.Errorf("got %q, %v; want paid by alice", result, err)
+	}
+}
+
 // A strict test fails unless every handler takes effect, so add new methods to the story.
 func TestEveryOrderOfEvents(t *testing.T) {
-	output := runOvid(t, "explore", "starter.toml", "--strict", "--exhaustive", "--json")
-	var found struct {
-		Search   struct{ Complete bool }
-		Warnings []string
-	}
-	if err := json.Unmarshal(output, &found); err != nil || !found.Search.Complete {
-		t.Errorf("the search is not complete: %s", output)
+	found := runOvid(t, "explore", "starter.toml", "--strict", "--exhaustive")
+	if !found.Search.Complete {
+		t.Errorf("the search is not complete:\n%s", found.Report)
 	}
 	for _, warning := range found.Warnings {
 		t.Error(warning)
@@ -47,21 +61,37 @@ func TestCrashesAndPartitions(t *testing.T) {
 	runOvid(t, "sim", "starter.toml", "--strict", "--seeds", "1..5", "--seconds", "10")
 }
 
-// runOvid builds the program, runs $OVID or else ovid, and returns its standard output.
-func runOvid(t *testing.T, args ...string) (output []byte) {
+// A verdict is a part of what ovid prints with --json.
+type verdict struct {
+	Report   string
+	Search   struct{ Complete bool }
+	Warnings []string
+}
+
+// runOvid builds the program, and runs a search or a simulation with $OVID or else ovid. It fails
+// the test with the report unless that passes.
+func runOvid(t *testing.T, args ...string) (found verdict) {
 	t.Helper()
+	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-o", "starter")
+	build.Env = append(os.Environ(), "CGO_ENABLED=0")
+	if output, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %v\n%s", build, err, output)
+	}
 	program := os.Getenv("OVID")
 	if program == "" {
 		program = "ovid"
 	}
-	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-o", "starter")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0")
-	for _, command := range []*exec.Cmd{build, exec.Command(program, args...)} {
-		var err error
-		command.Stderr = os.Stderr
-		if output, err = command.Output(); err != nil {
-			t.Fatalf("%v: %v\n%s", command, err, output)
-		}
+	command := exec.Command(program, append(args, "--json")...)
+	command.Stderr = os.Stderr
+	output, err := command.Output()
+	if command.Process == nil {
+		t.Fatalf("cannot run ovid; put it on PATH, or set OVID: %v", err)
 	}
-	return output
+	if json.Unmarshal(output, &found) != nil {
+		t.Fatalf("%v: %v\n%s", command, err, output)
+	}
+	if err != nil {
+		t.Fatalf("%v: %v\n%s", command, err, found.Report)
+	}
+	return found
 }

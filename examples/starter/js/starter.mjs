@@ -1,6 +1,7 @@
 import * as ovid from "ovid-agents";
 
 import { Account } from "./entities.mjs";
+import { Invoice } from "./invoice.mjs";
 
 /** @param {number[]} numbers */
 const sum = (numbers) => numbers.reduce((a, b) => a + b, 0);
@@ -10,7 +11,8 @@ const moneyIsConserved = ovid.invariant((world) => {
   const deposited = sum(world.callsTo(Account, "deposit").map(({ args: [cents] }) => cents));
   const held = sum(world.entities(Account).map((account) => account.cents));
   const inFlight = sum(world.messages(Account, "receive").map(({ args: [cents] }) => cents));
-  return held + inFlight === deposited;
+  const total = held + inFlight;
+  if (total !== deposited) throw new Error(`${total} cents exist, but ${deposited} were deposited`);
 });
 
 /**
@@ -20,9 +22,14 @@ const moneyIsConserved = ovid.invariant((world) => {
 function story(caller) {
   caller.call(Account, "alice").deposit(500);
   caller.call(Account, "alice").transfer("bob", 200);
-  caller.call(Account, "alice").transfer("bob", 400); // is refused, and the story goes on
   const cents = caller.call(Account, "bob").balance(); // a placeholder for the result, 0 or 200
   caller.call(Account, "bob").transfer("alice", cents);
+  caller.call(Invoice, "1").issue("bob", 100);
+  caller.call(Invoice, "1").accept("alice"); // may come after the timeout
 }
 
-ovid.serve(import.meta.url, { entities: { Account }, checks: { moneyIsConserved }, story });
+ovid.serve(import.meta.url, {
+  entities: { Account, Invoice },
+  checks: { moneyIsConserved },
+  story,
+});

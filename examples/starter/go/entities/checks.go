@@ -18,8 +18,8 @@ func moneyIsConserved(w *ovid.World) error {
 	for _, message := range ovid.Messages(w, (*Account).Receive) {
 		inFlight += message.Args
 	}
-	if held+inFlight != deposited {
-		return fmt.Errorf("%d deposited, %d held, %d in flight", deposited, held, inFlight)
+	if total := held + inFlight; total != deposited {
+		return fmt.Errorf("%d cents exist, but %d were deposited", total, deposited)
 	}
 	return nil
 }
@@ -29,8 +29,9 @@ func moneyIsConserved(w *ovid.World) error {
 func payAndPayBack(c *ovid.StoryCaller) {
 	ovid.Call(c, (*Account).Deposit, "alice", DepositArgs{Cents: 500})
 	ovid.Call(c, (*Account).Transfer, "alice", TransferArgs{To: "bob", Cents: 200})
-	ovid.Call(c, (*Account).Transfer, "alice", TransferArgs{To: "bob", Cents: 400}) // is refused
 	balance := ovid.Ask(c, (*Account).Balance, "bob", ovid.None{})
 	cents := ovid.Placeholder[int](balance) // stands for the result, 0 or 200
 	ovid.Call(c, (*Account).Transfer, "bob", TransferArgs{To: "alice", Cents: cents})
+	ovid.Ask(c, (*Invoice).Issue, "1", IssueArgs{Payee: "bob", Cents: 100})
+	ovid.Signal(c, (*Invoice).Accept, "1", AcceptArgs{Payer: "alice"}) // may come after the timeout
 }

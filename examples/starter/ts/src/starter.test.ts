@@ -5,15 +5,19 @@ import test from "node:test";
 import { Sandbox } from "ovid-agents";
 
 import { Account } from "./entities.js";
+import { Invoice } from "./invoice.js";
 import "./starter.js"; // A sandbox takes the code version and the tasks' names from `ovid.serve`.
 
 const service = `${import.meta.dirname}/../starter.toml`;
 
-function ovid(...args: string[]): string {
-  const run = spawnSync(process.env.OVID ?? "ovid", args, { encoding: "utf8" });
-  assert.ifError(run.error);
-  assert.equal(run.status, 0, run.stdout + run.stderr);
-  return run.stdout;
+/** Runs a search or a simulation, and fails the test with its report unless it passes. */
+function ovid(...args: string[]) {
+  const run = spawnSync(process.env.OVID ?? "ovid", [...args, "--json"], { encoding: "utf8" });
+  if (run.error) assert.fail(`cannot run ovid; put it on PATH, or set OVID: ${run.error.message}`);
+  if (!run.stdout) assert.fail(`ovid has ended with ${run.signal ?? run.status}\n${run.stderr}`);
+  const result = JSON.parse(run.stdout);
+  assert.ok(run.status === 0, result.report + run.stderr);
+  return result;
 }
 
 test("a transfer sends the money", () => {
@@ -23,11 +27,19 @@ test("a transfer sends the money", () => {
   assert.deepEqual(alice.sends, [[Account, "bob", "receive", 200]]);
 });
 
+test("an accepted invoice is paid", async () => {
+  const invoice = new Sandbox(Invoice, "1");
+  await invoice.call.issue("bob", 200);
+  await invoice.call.accept("alice");
+  assert.deepEqual(invoice.calls, [[Account, "alice", "transfer", "bob", 200]]);
+  await invoice.answer(Account, "alice", "transfer");
+  assert.equal(await invoice.call.result(), "paid by alice");
+});
+
 // A strict test fails unless every handler takes effect, so add new methods to the story.
 test("every order of events", () => {
-  const output = ovid("explore", service, "--strict", "--exhaustive", "--json");
-  const { search, warnings } = JSON.parse(output);
-  assert.ok(search.complete, output);
+  const { search, warnings, report } = ovid("explore", service, "--strict", "--exhaustive");
+  assert.ok(search.complete, report);
   assert.deepEqual(warnings, []);
 });
 

@@ -1,6 +1,6 @@
 """Usage: embed.py OUTPUT ROOT FILE...; defines the functions of embedded_files.hpp.
 
-The files are in the directories examples and src/sdk of ROOT."""
+The files are in the directories examples, src/sdk and src/app/commands/new of ROOT."""
 import base64
 import gzip
 import hashlib
@@ -40,6 +40,7 @@ imported = ("attr attrs colorama iniconfig packaging pluggy py pygments pytest s
             "usercustomize").split()
 reserved = [*getattr(sys, "stdlib_module_names", ()), *keyword.kwlist, "ovid", *imported]
 package = texts_in("src/sdk/js")
+readme = texts_in("src/app/commands/new")["README.md.in"]
 archive = npm_archive(package)
 escaped = "".join(f"\\{byte:o}" for byte in archive)
 integrity = "sha512-" + base64.b64encode(hashlib.sha512(archive).digest()).decode()
@@ -49,6 +50,7 @@ namespace ovid::app {{
 EmbeddedFiles example_files() {{ return {{{rows_of(texts_in("examples"))}}}; }}
 EmbeddedFiles go_module_files() {{ return {{{rows_of(texts_in("src/sdk/go/ovid"))}}}; }}
 EmbeddedFiles npm_package_files() {{ return {{{rows_of(package)}}}; }}
+std::string_view readme_template() {{ return R"template({readme})template"; }}
 NpmArchive npm_archive() {{ return {{{{"{escaped}", {len(archive)}}}, "{integrity}"}}; }}
 std::string_view reserved_module_names() {{ return " {" ".join(sorted(reserved))} "; }}
 }}

@@ -18,6 +18,9 @@ EmbeddedFiles example_files();
 EmbeddedFiles go_module_files();
 EmbeddedFiles npm_package_files();
 
+/// Returns README.md.in, the README of a new application in any language.
+std::string_view readme_template();
+
 /// The package's files, in the format of `npm pack`.
 struct NpmArchive {
   std::string_view bytes;

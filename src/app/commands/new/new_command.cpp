@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <array>
 #include <filesystem>
+#include <utility>
 
 #include <fmt/format.h>
 
 #include "app/commands/new/embedded_files.hpp"
 #include "app/commands/new/project_library.hpp"
+#include "core/base/shown.hpp"
 #include "platform/cli/arguments.hpp"
 #include "platform/cli/results.hpp"
 #include "platform/os/files.hpp"
@@ -19,67 +21,118 @@ namespace {
 constexpr std::size_t kProjectNameBytesMax = 32;
 /// Targets of Meson itself, and of the project.
 constexpr std::string_view kReservedTargets =
-    " all benchmark clean coverage dispenser_test dist distcheck install phony reconfigure test "
+    " all benchmark clean clean-ctlist clean-gcda clean-gcno coverage coverage-html coverage-text "
+    "coverage-xml dispenser_test dist distcheck install phony reconfigure scan-build test "
     "uninstall ";
 /// The project's directories, and what Go rejects in the path of a module.
 constexpr std::string_view kReservedInGo = " aux con entities nul ovid prn third_party vendor ";
-/// The project's other module, the library, and a file that `node --test` would run.
-constexpr std::string_view kReservedInJavaScript = " entities ovid test ";
+/// The project's other modules, the library, and a file that `node --test` would run.
+constexpr std::string_view kReservedInJavaScript = " entities invoice ovid ovid-agents test ";
 
 constexpr std::string_view kIgnoredInPython = "__pycache__/\n.pytest_cache/\n.venv/\n";
 
+/// Returns the name of a project's Python module.
+std::string module_name(std::string name) {
+  std::ranges::replace(name, '-', '_');
+  return name;
+}
+
 /// A project among the examples, whose name is replaced by that of the new one, also in the
-/// commands and in the patterns for git.
+/// commands, in the README and in the patterns for git.
 struct ProjectTemplate {
   std::string_view directory;
-  std::string_view name;
+  std::string_view name = "starter";
   std::string_view toolchain;
   std::string_view reserved_names;  ///< with a space before and after each
   std::string_view ignored;         ///< the lines of .gitignore that depend on the language
   std::string_view library{};       ///< The template depends on the library at this path.
   std::string_view build{};         ///< the command for `ovid grid --build`
+  std::string_view page{};          ///< the language's first page in the manual; none for an agent
+  std::string_view files{};         ///< the README's rows about the source files
   bool has_subdirectories = true;   ///< Otherwise, they are other projects.
 
+  bool is_application() const { return !page.empty(); }
+
   std::string renamed(std::string_view text, const std::string& new_name) const {
-    std::string result(text);
-    for (auto at = result.find(name); at != std::string::npos;
-         at = result.find(name, at + new_name.size()))
-      result.replace(at, name.size(), new_name);
-    return result;
+    std::string result;
+    for (auto at = text.find(name); at != std::string_view::npos; at = text.find(name)) {
+      result += text.substr(0, at);
+      text.remove_prefix(at + name.size());
+      const bool is_module =
+          text.starts_with(".py") || result.ends_with("python:") || result.ends_with("\nfrom ");
+      result += is_module ? module_name(new_name) : new_name;
+    }
+    return result.append(text);
   }
 };
 
 ProjectTemplate template_for(const NewOptions& options) {
   if (options.cpp) return {"tickets/", "tickets", "Meson", kReservedTargets, "/build/\n"};
-  if (options.go)
-    return {"starter/go/",
-            "starter",
-            "Go",
-            kReservedInGo,
-            "/starter\n",
-            "third_party/ovid",
-            "CGO_ENABLED=0 go build -trimpath -buildvcs=false -o starter"};
-  if (options.js)
-    return {"starter/js/",         "starter",         "JavaScript",
-            kReservedInJavaScript, "node_modules/\n", "ovid-agents.tgz"};
-  if (options.ts)
-    return {"starter/ts/",
-            "starter",
-            "TypeScript",
-            kReservedInJavaScript,
-            "/dist/\nnode_modules/\n",
-            "ovid-agents.tgz",
-            "npx tsc"};
   if (options.python)
     return {"python/tickets/", "tickets", "Python", reserved_module_names(), kIgnoredInPython};
-  return {"starter/",       "starter", "Python", reserved_module_names(),
-          kIgnoredInPython, {},        {},       false};
+  if (options.go)
+    return {.directory = "starter/go/",
+            .toolchain = "Go",
+            .reserved_names = kReservedInGo,
+            .ignored = "/starter\n",
+            .library = "third_party/ovid",
+            .build = "CGO_ENABLED=0 go build -trimpath -buildvcs=false -o starter",
+            .page = "go.md",
+            .files =
+                "| `entities/account.go` | the entity |\n"
+                "| `entities/invoice.go` | the workflow |\n"
+                "| `entities/checks.go` | a check, and a story of calls for the tests |\n"
+                "| `main.go`, `main_test.go` | the program, and its tests |\n"};
+  if (options.js)
+    return {.directory = "starter/js/",
+            .toolchain = "JavaScript",
+            .reserved_names = kReservedInJavaScript,
+            .ignored = "node_modules/\n",
+            .library = "ovid-agents.tgz",
+            .page = "javascript.md",
+            .files =
+                "| `entities.mjs` | the entity |\n"
+                "| `invoice.mjs` | the workflow |\n"
+                "| `starter.mjs` | the program, a check, and a story of calls for the tests |\n"
+                "| `starter.test.mjs` | the tests |\n"};
+  if (options.ts)
+    return {.directory = "starter/ts/",
+            .toolchain = "TypeScript",
+            .reserved_names = kReservedInJavaScript,
+            .ignored = "/dist/\nnode_modules/\n",
+            .library = "ovid-agents.tgz",
+            .build = "npx tsc",
+            .page = "javascript.md",
+            .files =
+                "| `src/entities.ts` | the entity |\n"
+                "| `src/invoice.ts` | the workflow |\n"
+                "| `src/starter.ts` | the program, a check, and a story of calls for the tests |\n"
+                "| `src/starter.test.ts` | the tests |\n"};
+  return {.directory = "starter/",
+          .toolchain = "Python",
+          .reserved_names = reserved_module_names(),
+          .ignored = kIgnoredInPython,
+          .page = "python.md",
+          .files =
+              "| `starter.py` | the entity, the workflow, a check, and a story of calls for the "
+              "tests |\n"
+              "| `test_starter.py` | the tests |\n",
+          .has_subdirectories = false};
 }
 
-/// Returns the shell command that builds and tests the new project.
-std::string project_test_command(const NewOptions& options) {
+bool is_reserved(const NewOptions& options, const ProjectTemplate& project) {
+  const std::string& name = options.name;
+  if (options.cpp && name.starts_with("meson-")) return true;
+  // `node --test` would run the program as a test.
+  if (options.js && (module_name(name).ends_with("_test") || name.starts_with("test-")))
+    return true;
+  const std::string listed = project.toolchain == "Python" ? module_name(name) : name;
+  return project.reserved_names.contains(" " + listed + " ");
+}
+
+/// Returns the shell command that builds and tests the new project. `program` runs Ovid.
+std::string project_test_command(const NewOptions& options, const std::string& program) {
   if (options.cpp) return "meson setup build && ninja -C build all test";
-  const std::string program = own_program_anywhere();
   // These tests run $OVID, or else the ovid of PATH.
   const std::string variable = program == "ovid" ? "" : "OVID=" + program + " ";
   if (options.go) return variable + "go test";
@@ -89,14 +142,36 @@ std::string project_test_command(const NewOptions& options) {
 }
 
 /// Returns the shell command that runs the new project, in its directory.
-std::string project_run_command(const NewOptions& options, const ProjectTemplate& project) {
+std::string project_run_command(const NewOptions& options, const ProjectTemplate& project,
+                                const std::string& program) {
   const std::string& name = options.name;
   if (options.cpp) return fmt::format("build/{0} grid {0}.toml", name);
-  return fmt::format("{} grid {}.toml --watch", own_program_anywhere(), name) +
+  return fmt::format("{} grid {}.toml --watch", program, name) +
          (project.build.empty() ? "" : " --build '" + project.renamed(project.build, name) + "'");
 }
 
-void write_project(const std::string& name, const ProjectTemplate& project) {
+/// The README is shared with others, so it has no path of this program.
+std::string project_readme(const NewOptions& options, const ProjectTemplate& project) {
+  const auto renamed = [&](std::string_view text) { return project.renamed(text, options.name); };
+  std::string files = renamed(project.files);
+  if (!project.library.empty())
+    files += fmt::format("| `{}` | Ovid's library, which `ovid new --update` renews |\n",
+                         project.library);
+  const std::pair<std::string_view, std::string> values[] = {
+      {"@LANGUAGE@", std::string(project.toolchain)},
+      {"@FILES@", files},
+      {"@TEST@", project_test_command(options, "ovid")},
+      {"@BUILD@", project.build.empty() ? "" : renamed(project.build) + " && "},
+      {"@RUN@", project_run_command(options, project, "ovid")},
+      {"@PAGE@", std::string(project.page)}};
+  std::string text = renamed(readme_template());
+  for (const auto& [variable, value] : values)
+    text.replace(text.find(variable), variable.size(), value);
+  return text;
+}
+
+void write_project(const NewOptions& options, const ProjectTemplate& project) {
+  const std::string& name = options.name;
   const auto create = [&name](std::string_view relative, std::string_view text) {
     const std::filesystem::path path = std::filesystem::path(name) / relative;
     std::filesystem::create_directories(path.parent_path());
@@ -112,6 +187,7 @@ void write_project(const std::string& name, const ProjectTemplate& project) {
     if (!project.has_subdirectories && relative.find('/') != std::string_view::npos) continue;
     create(project.renamed(relative, name), project.renamed(file.text, name));
   }
+  if (project.is_application()) create("README.md", project_readme(options, project));
   create(".gitignore", ignored + fmt::format("\n# Deployments contain private keys and tokens.\n"
                                              "/{0}-kubernetes/\n/{0}-systemd/\n",
                                              name));
@@ -143,15 +219,15 @@ std::variant<NewOptions, std::string> new_options_of(const NewOptions& options) 
     return "--python, --cpp, --go, --js, --ts and --update exclude each other";
   if (options.update) return options;
   if (name.empty()) return "name is required";
-  if (name.front() < 'a' || name.size() > kProjectNameBytesMax ||
-      name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_") != std::string::npos)
+  if (name.front() < 'a' || name.back() == '-' || name.size() > kProjectNameBytesMax ||
+      name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_-") != std::string::npos)
     return fmt::format(
-        "invalid name \"{}\"; expected up to {} lowercase letters, digits and underscores, "
-        "beginning with a letter",
-        name, kProjectNameBytesMax);
+        "invalid name \"{}\"; expected up to {} lowercase letters, digits, hyphens and "
+        "underscores, "
+        "beginning with a letter and not ending with a hyphen",
+        base::shown(name), kProjectNameBytesMax);
   const ProjectTemplate project = template_for(options);
-  if (project.reserved_names.find(" " + name + " ") != std::string_view::npos ||
-      (options.js && name.ends_with("_test")))
+  if (is_reserved(options, project))
     return fmt::format("the name {} is reserved in {}", name, project.toolchain);
   return options;
 }
@@ -162,20 +238,25 @@ int run_new(const NewOptions& options) {
     return 0;
   }
   const ProjectTemplate project = template_for(options);
-  write_project(options.name, project);
-  if (options.python || options.cpp)
+  const std::string program = own_program_anywhere();
+  write_project(options, project);
+  if (!project.is_application())
     print_result(
         fmt::format("{} is an agent: a state machine that exchanges messages, as in a protocol\n"
                     "for a Python application with entities, workflows and HTTP, run `{} new NAME` "
                     "without {}\n",
-                    options.name, own_program_anywhere(), options.cpp ? "--cpp" : "--python"));
+                    options.name, program, options.cpp ? "--cpp" : "--python"));
   print_result(fmt::format("test it: cd {} && {}\nthen run it: {}\n", options.name,
-                           project_test_command(options), project_run_command(options, project)));
-  if (!options.cpp && !options.python)
+                           project_test_command(options, program),
+                           project_run_command(options, project, program)));
+  if (project.is_application())
     print_result(
         "and call it: curl localhost:8081/Account/alice/deposit --json '{\"cents\": 500}'\n");
   if (!options.cpp)
     print_result("--watch restarts it after each edit; add --fresh to start from empty data\n");
+  if (project.is_application())
+    print_result(fmt::format("{}/README.md says how to start its workflow, Invoice, and watch it\n",
+                             options.name));
   return 0;
 }
 

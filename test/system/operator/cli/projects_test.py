@@ -40,6 +40,31 @@ class Projects(ProjectCase):
                              f"is an agent: .*\n.* application .* new NAME` without {option}\n")
         self.assertNotIn("agent", self.ovid("new", "app"))
 
+    def test_an_agent_may_have_hyphens_in_its_name(self):
+        self.ovid("new", "my-app", "--python")
+        self.assertIn('"python:my_app.Dispenser"', self.files("my-app")["my-app.toml"])
+        self.assertLessEqual({"my_app.py", "test_my_app.py"}, set(self.files("my-app")))
+        self.ovid("new", "your-app", "--cpp")
+        self.assertIn("executable('your-app'", self.files("your-app")["meson.build"])
+
+    def test_a_name_that_would_break_the_project_is_rejected(self):
+        for name in "app-", "_app", "1app", "App", "my app", "my.app", "a" * 33, "a\nb":
+            self.assertRegex(self.ovid("new", name, status=2), 'invalid name ".*"; expected .*hyph')
+        for arguments in (["pydoc-data"], ["app-test", "--js"], ["test-app", "--js"],
+                          ["invoice", "--js"], ["invoice", "--ts"], ["ovid-agents", "--ts"],
+                          ["meson-app", "--cpp"], ["scan-build", "--cpp"]):
+            self.assertIn("is reserved", self.ovid("new", *arguments, status=2))
+            self.assertFalse((self.directory / arguments[0]).exists())
+
+    def test_a_readme_is_neither_overwritten_nor_restored(self):
+        self.new("--js")
+        self.write("app/README.md", "mine")
+        (self.directory / "app/invoice.mjs").unlink()
+        before = self.files("app")
+        self.ovid("new", "--update", "app")
+        self.assertIn("already exists", self.ovid("new", "app", "--js", status=1))
+        self.assertEqual(self.files("app"), before)
+
     def test_source_code_as_the_type_gets_advice(self):
         for name in "main.go", "go.mod", "app.py", "shop.mjs", "src/app.ts", "tsconfig.json":
             self.write(name, "text\n")

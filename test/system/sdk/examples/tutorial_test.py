@@ -68,12 +68,12 @@ def test_the_first_program_of_a_language_is_searched_and_runs(tmp_path, language
 def test_a_new_application_passes_its_tests_which_notice_a_bug(tmp_path):
     with Shell("bash", tmp_path) as shell:
         shell.run("ovid new my_starter", "...\ntest it: cd my_starter && ovid test\n...\n")
-        shell.run("cd my_starter && ovid test", "...\n... 4 passed in ...\n")
+        shell.run("cd my_starter && ovid test", "...\n... 5 passed in ...\n")
         shell.run("ovid python -c 'import ovid, my_starter, sys; print(sys.argv)' --help 'a b'",
                   "['-c', '--help', 'a b']\n")
         module = tmp_path / "my_starter/my_starter.py"
         module.write_text(patched(module.read_text(), "-        self.cents -= cents\n"))
-        shell.run("! ovid test -q", "...\n4 failed in ...\n")
+        shell.run("! ovid test -q", "...\n4 failed, 1 passed in ...\n")
 
 
 @pytest.mark.usefixtures("http")

@@ -76,7 +76,7 @@ def test_a_new_project_passes_its_tests(project):
     library, copy = ROOT / "src/sdk/go/ovid", project / "third_party/ovid"
     assert {each.name: each.read_text() for each in copy.glob("[!.]*")} == {
         each.name: each.read_text() for each in library.iterdir() if "_test" not in each.name}
-    assert check(project, "go", "test", "-trimpath", "-v").count("--- PASS") == 4
+    assert check(project, "go", "test", "-trimpath", "-v").count("--- PASS") == 5
     assert "CGO_ENABLED=0" in check(project, "go", "version", "-m", "log")
 
 
@@ -98,7 +98,7 @@ def test_the_printed_build_is_static_and_depends_on_neither_the_commit_nor_the_d
 def test_the_invariant_of_a_new_project_finds_a_bug(project):
     built(project, ("a.Cents -= args.Cents", "a.Cents -= 1"))
     done = run(project, support.OVID, "explore", "log.toml", "--exhaustive", "--calls", "3")
-    assert done.returncode == 1 and "500 deposited, 499 held, 200 in flight" in done.stdout
+    assert done.returncode == 1 and "699 cents exist, but 500 were deposited" in done.stdout
 
 
 def test_an_unexported_field_is_named(project):

@@ -92,7 +92,7 @@ def test_a_new_project_in_typescript_passes_its_tests_and_is_deployed(tmp_path):
     assert "`npx tsc`" in run(project, support.OVID, "check", "bank.toml", status=1)
     (project / "node_modules/@types").symlink_to(PACKAGES / "@types")
     (project / "node_modules/.bin").symlink_to(TSC.parent)
-    assert "pass 4" in run(project, "npm", "--no-update-notifier", "test")
+    assert "pass 5" in run(project, "npm", "--no-update-notifier", "test")
     assert "class Account" in (project / "dist/entities.d.ts").read_text()
     run(project, support.OVID, "deploy", "bank.toml", "--to", "systemd", "-o", "../out")
     shutil.rmtree(project)

@@ -1,0 +1,31 @@
+import * as ovid from "ovid-agents";
+
+import { Account } from "./entities.mjs";
+
+const DAY = 86400; // Durations are in seconds.
+
+/** Waits up to a week for a payer, and then moves the money. A crash loses no progress. */
+export class Invoice extends ovid.Workflow {
+  static servedAs = "Invoice";
+  static retention = 30 * DAY;
+  static api = {
+    issue: ovid.public(["payee", ovid.string], ["cents", ovid.integer]).returns(ovid.string),
+    accept: ovid.signal(["payer", ovid.string]),
+  };
+
+  /**
+   * @param {string} payee
+   * @param {number} cents
+   */
+  async issue(payee, cents) {
+    const payer = await this.receive(this.accept, { timeout: 7 * DAY });
+    await this.call(Account, payer).transfer(payee, cents);
+    return `paid by ${payer}`;
+  }
+
+  /** @param {string} payer */
+  accept(payer) {
+    if (!this.isOpen) throw new ovid.Refused("no such invoice");
+    return payer;
+  }
+}
