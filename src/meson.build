@@ -196,8 +196,9 @@ page_files = files(
 )
 page = custom_target(input: 'analysis/view/page/page.html', output: 'page.cpp',
   depend_files: page_files, command: [join_text, 'analysis/view/page.hpp', 'ovid::view::kPage'])
+sequence_scripts = files('analysis/view/page/isolate.js', 'analysis/view/page/sequence.js')
 sequence_page = custom_target(input: 'analysis/view/page/sequence.html',
-  output: 'sequence_page.cpp', depend_files: 'analysis/view/page/sequence.js',
+  output: 'sequence_page.cpp', depend_files: sequence_scripts,
   command: [join_text, 'analysis/view/sequence.hpp', 'ovid::view::kSequencePage'])
 analysis = static_library('ovid_analysis', page, sequence_page,
   analysis_feed_files, analysis_transactions_files, analysis_view_files,
@@ -295,8 +296,8 @@ maelstrom = static_library('ovid_verify_maelstrom', maelstrom_files, maelstrom_w
   override_options: warm + split.get('verify_maelstrom', unity), build_by_default: false)
 stepper_page = custom_target(input: 'verify/explore/stepper/page/stepper.html',
   output: 'stepper_page.cpp',
-  depend_files: ['analysis/view/page/sequence.js', 'verify/explore/stepper/page/stepper.css',
-    'verify/explore/stepper/page/stepper.js'],
+  depend_files: sequence_scripts + files('verify/explore/stepper/page/stepper.css',
+    'verify/explore/stepper/page/stepper.js'),
   command: [join_text, 'verify/explore/stepper/server.hpp', 'ovid::stepper::kPage'])
 explore = static_library('ovid_verify_explore', explore_files,
   stepper_page, 'verify/explore/stepper/server.cpp', dependencies: [core_dep, nlohmann_json],

@@ -2,7 +2,8 @@
 // dims all steps that did not happen before it.
 "use strict";
 
-(() => {
+// Prepares the diagram that has just been put into <main>, and scrolls to its last step.
+const showSequence = (() => {
   const main = document.querySelector("main");
   let selected = null;
 
@@ -24,15 +25,41 @@
     }
   }
 
+  // A name that is wider than its box loses its middle, and is whole in the tooltip.
+  function fitName(box) {
+    const label = box.nextElementSibling;
+    const name = [...label.textContent];
+    const share = (box.width.baseVal.value - 12) / label.getComputedTextLength();
+    if (share >= 1) return;
+    const half = Math.max(1, Math.floor((share * name.length - 1) / 2));
+    const tooltip = document.createElementNS(label.namespaceURI, "title");
+    tooltip.append(name.join(""));
+    label.replaceChildren(tooltip, [...name.slice(0, half), "…", ...name.slice(-half)].join(""));
+  }
+
+  function keepNamesInView() {
+    main.querySelector("#heads").setAttribute("transform", `translate(0 ${main.scrollTop})`);
+  }
+
+  function show() {
+    selected = null;
+    main.querySelectorAll("#heads rect[rx]").forEach(fitName);
+    isolateText(main);
+    const last = [...main.querySelectorAll(".row")].at(-1);
+    // A step may be wider than the window, and its dot matters most.
+    for (const part of [last, last?.querySelector("circle")]) {
+      part?.scrollIntoView({block: "nearest", inline: "nearest"});
+    }
+    main.scrollTop = main.scrollHeight;
+    keepNamesInView();
+  }
+
   main.addEventListener("click", (event) => {
     const group = event.target.closest(".row");
     const number = group ? Number(group.dataset.row) : null;
     select(number === selected ? null : number);
   });
-  main.addEventListener("scroll", () => {
-    const image = main.querySelector("svg");
-    const scale = image.viewBox.baseVal.width / image.getBoundingClientRect().width;
-    main.querySelector("#heads").setAttribute("transform", `translate(0 ${main.scrollTop * scale})`);
-  });
-  main.scrollTop = main.scrollHeight;
+  main.addEventListener("scroll", keepNamesInView);
+  if (main.querySelector("svg")) show();
+  return show;
 })();

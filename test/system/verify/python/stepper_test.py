@@ -4,10 +4,12 @@ import json
 import os
 import pathlib
 import shutil
+import subprocess
 
 import pytest
 import support
 from support import browser
+from support.page_layout import CONTROLS, RIGHT_TO_LEFT, SCREENS, assert_fits, assert_in_order
 from support.stepper import ask, request, serving
 
 SERVICE = """name = "register"
@@ -15,6 +17,29 @@ boxes = { a = "127.0.0.1:5401", b = "127.0.0.1:5402" }
 agents.primary = { type = "python:traced.Register", box = "a", routes = { 1 = "backup" } }
 agents.backup = { type = "python:traced.Register", box = "b" }
 """
+NOTES = """import ovid
+
+class Note(ovid.Entity):
+    text: str = ""
+
+    @ovid.public
+    def spread(self) -> None:
+        for key in {keys!r}:
+            self.send(Note.write, key, {text!r})
+
+    def write(self, text: str) -> None:
+        self.text = text
+
+@ovid.story
+def spread(caller):
+    caller.call(Note.spread, "a")
+
+@ovid.invariant
+def one_is_blank(world):
+    assert sum(bool(each.text) for each in world.entities(Note).values()) < 4, {text!r}
+"""
+needs_browser = pytest.mark.skipif(not (shutil.which("chromium") and shutil.which("chromedriver")),
+                                   reason="needs chromium and chromedriver")
 CLICK = """
   const [selector, text, label] = arguments;
   const line = [...document.querySelectorAll(selector)]
@@ -69,8 +94,7 @@ def test_the_ordered_network_queues_messages_and_loses_them_only_with_a_channel(
         assert fates([*steps, "disconnect backup -> primary"]) == []
 
 
-@pytest.mark.skipif(not (shutil.which("chromium") and shutil.which("chromedriver")),
-                    reason="needs chromium and chromedriver")
+@needs_browser
 def test_a_user_steps_branches_and_searches(address):
     with contextlib.closing(browser.Browser()) as page:
         def settle():
@@ -109,4 +133,39 @@ def test_a_user_steps_branches_and_searches(address):
                     input.dispatchEvent(new Event('change'));""")
         settle()
         assert "write opened" in diagram()
-        assert page.run("return document.scripts.length") == 2 and page.errors() == []
+        assert page.run("return document.scripts.length") == 3 and page.errors() == []
+
+
+@needs_browser
+def test_the_diagram_scrolls_and_users_text_reorders_nothing(tmp_path):
+    key = f"{CONTROLS}{RIGHT_TO_LEFT}{'W' * 100}"
+    (tmp_path / "notes.py").write_text(NOTES.format(keys=["a", "b", key, RIGHT_TO_LEFT],
+                                                    text=f"{CONTROLS}\u2029{RIGHT_TO_LEFT}"))
+    service = 'name = "notes"\nboxes.a = "127.0.0.1:5401"\nagents.it.type = "python:notes"\n'
+    with (serving(support.OVID, tmp_path, service, "ordered") as address,
+          contextlib.closing(browser.Browser()) as page):
+        page.visit(address)
+        page.wait(lambda: page.run("return document.body.ariaBusy") == "false")
+        page.run(CLICK, "header", "", "Search")
+        page.wait(lambda: page.text("violation"))
+        for name, size in SCREENS.items():
+            page.emulate(*size)
+            page.screenshot(pathlib.Path(os.environ["OVID_BUILD"]) / f"stepper-{name}.png")
+            assert_in_order(page)
+            assert_fits(page)
+            drawn, natural, room = page.run("""
+              const image = document.querySelector("main svg");
+              return [image.getBoundingClientRect().width, image.viewBox.baseVal.width,
+                      image.parentElement.clientWidth]""")
+            assert drawn == natural > room >= 390
+        assert page.run("""return [...document.querySelectorAll("#heads rect[rx]")].every((box) =>
+                             box.nextElementSibling.getBBox().width <= box.getBBox().width)""")
+        assert page.errors() == []
+
+        for command, status in [("sim service.toml --record run.ovr", 1),
+                                ("draw run.ovr -o run.html", 0)]:
+            done = subprocess.run([support.OVID, *command.split()], cwd=tmp_path, check=False)
+            assert done.returncode == status
+        page.visit((tmp_path / "run.html").as_uri())
+        assert_in_order(page)
+        assert_fits(page)

@@ -1,6 +1,7 @@
 // Steps through a model. The page keeps the tree of all schedules that were tried, and asks the
-// server for the position at the end of one. Agents' text enters the page as text nodes only.
+// server for the position at the end of one. Agents' text enters the page only through put().
 "use strict";
+/* global isolatedString, isolateText, showSequence */
 
 (() => {
   const byId = (id) => document.getElementById(id);
@@ -17,6 +18,10 @@
     return made;
   }
 
+  function put(id, ...children) {
+    byId(id).replaceChildren(...isolateText(element("div", "", ...children)).childNodes);
+  }
+
   function button(className, text, action) {
     const made = element("button", className, text);
     made.addEventListener("click", () => act(action));
@@ -24,7 +29,7 @@
   }
 
   function say(text, className = "") {
-    byId("status").textContent = text;
+    put("status", text);
     byId("status").className = className;
   }
 
@@ -149,23 +154,20 @@
   function show(reached) {
     const before = position?.agents ?? [];
     position = reached;
-    byId("agents").replaceChildren(...reached.agents.map((agent) =>
+    put("agents", ...reached.agents.map((agent) =>
       agentCard(agent, reached.choices, before.find((each) => each.name === agent.name))));
-    byId("checks").replaceChildren(...reached.checks.map(checkLine));
-    byId("alternatives").replaceChildren(...reached.alternatives.map(alternativesLine));
-    byId("global").replaceChildren(
-      ...reached.choices.filter((choice) => !choice.agent).map(choiceButton));
-    byId("steps").replaceChildren(...stepItems());
-    byId("violation").textContent = reached.violation;
+    put("checks", ...reached.checks.map(checkLine));
+    put("alternatives", ...reached.alternatives.map(alternativesLine));
+    put("global", ...reached.choices.filter((choice) => !choice.agent).map(choiceButton));
+    put("steps", ...stepItems());
+    put("violation", reached.violation);
     byId("violation").hidden = !reached.violation;
     byId("first").disabled = byId("back").disabled = current === root;
     byId("forward").disabled = !current.next;
     byId("search").disabled = reached.choices.length === 0;
-    const main = document.querySelector("main");
-    main.replaceChildren(
+    document.querySelector("main").replaceChildren(
       new DOMParser().parseFromString(reached.diagram, "image/svg+xml").documentElement);
-    main.scrollTop = main.scrollHeight;
-    main.dispatchEvent(new Event("scroll"));
+    showSequence();
   }
 
   function download(name, text) {
@@ -205,8 +207,8 @@
   }));
   act(async () => {
     const start = await ask("start");
-    byId("title").textContent = start.title;
-    document.title = `${start.title}: ovid explore`;
+    put("title", start.title);
+    document.title = isolatedString(`${start.title}: ovid explore`);
     await go(start.schedule);
   });
 })();
