@@ -75,6 +75,9 @@ class Browser:
     def visit(self, address: str) -> None:
         self._call("POST", "/url", {"url": address})
 
+    def reload(self) -> None:
+        self._call("POST", "/refresh", {})
+
     def open(self, path: pathlib.Path) -> None:
         """Returns when the page has drawn its run."""
         self.visit(path.as_uri())

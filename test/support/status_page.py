@@ -21,5 +21,14 @@ def click(page, selector):
     page.run("document.querySelector(arguments[0]).click()", selector)
 
 
+def follow(page, element, text):
+    """Clicks the first link with this text in the element, as soon as there is one."""
+    script = """const link = [...document.querySelectorAll(`#${arguments[0]} a`)]
+                  .find((each) => each.textContent === arguments[1]);
+                link?.click();
+                return Boolean(link)"""
+    assert eventually(lambda: page.run(script, element, text), TIMEOUT, 0.05), page.text(element)
+
+
 def photograph(page, name):
     page.screenshot(pathlib.Path(os.environ["OVID_BUILD"]) / f"status-{name}.png")

@@ -128,6 +128,11 @@ std::string open_workflow_line(const Item& item) {
                                        item.is_parked ? "; an event of it is parked" : ""));
 }
 
+bool has_failed(Visit::Subject subject, const Item& item) {
+  return !item.error.empty() &&
+         (subject == Visit::Subject::Parked || item.is_parked || item.failures > 0);
+}
+
 std::string dumped_items(const ItemJson& json) {
   return json.dump(-1, ' ', false, ItemJson::error_handler_t::replace);
 }

@@ -28,6 +28,8 @@ std::string item_line(entities::Visit::Subject subject, const entities::Item& it
 /// These two do the same for the list of open workflows.
 ItemJson open_workflow_json(const entities::Item& item);
 std::string open_workflow_line(const entities::Item& item);
+/// Returns whether the item is parked work with an error of its own, or a task that has failed.
+bool has_failed(entities::Visit::Subject subject, const entities::Item& item);
 std::string dumped_items(const ItemJson& json);
 
 /// Prints a list as its items arrive, because there may be millions.

@@ -1,5 +1,6 @@
 #include "app/commands/entities/entity_views.hpp"
 
+#include <algorithm>
 #include <array>
 #include <optional>
 #include <utility>
@@ -26,21 +27,62 @@ using entities::Item;
 using entities::Visit;
 
 constexpr std::size_t kInspectedItemsMax = 1000;
+constexpr std::size_t kLeadingErrorsMax = 3;
 
 struct ItemList {
   Visit::Subject subject;
+  EntitiesAction action;
   const char* name;   // in JSON
   const char* label;  // of each line
 };
-constexpr std::array<ItemList, 4> kItemLists{{{Visit::Subject::Timers, "timers", "timer"},
-                                              {Visit::Subject::Messages, "sends", "send"},
-                                              {Visit::Subject::Tasks, "tasks", "task"},
-                                              {Visit::Subject::Parked, "parked", "parked"}}};
+constexpr std::array<ItemList, 4> kItemLists{
+    {{Visit::Subject::Timers, EntitiesAction::Timers, "timers", "timer"},
+     {Visit::Subject::Messages, EntitiesAction::Sends, "sends", "send"},
+     {Visit::Subject::Tasks, EntitiesAction::Tasks, "tasks", "task"},
+     {Visit::Subject::Parked, EntitiesAction::Parked, "parked", "parked"}}};
 
 /// A parked task is among the tasks and among the parked work. People see only the latter entry.
 bool is_listed_twice(Visit::Subject subject, const Item& item) {
   return subject == Visit::Subject::Tasks && item.is_parked;
 }
+
+/// The distinct errors with which the view of an entity begins. Those of parked work come first.
+class LeadingErrors {
+ public:
+  void add_end(const WorkflowReport& report) {
+    for (const std::string& error : report.errors) add({{"error", error}}, false);
+  }
+  void add_item(Visit::Subject subject, const Item& item) {
+    if (has_failed(subject, item)) add(item_json(subject, item), subject == Visit::Subject::Parked);
+  }
+
+  /// Each has the member `error`, and those of the item that has failed, if there is one.
+  std::vector<ItemJson> items() const {
+    std::vector<ItemJson> all = errors_;
+    all.resize(std::min(all.size(), kLeadingErrorsMax));
+    return all;
+  }
+  std::string lines() const {
+    std::string text;
+    for (const ItemJson& each : items())
+      text += "error: " + base::on_one_line(each["error"].get<std::string>()) + "\n";
+    return text;
+  }
+
+ private:
+  void add(ItemJson item, bool is_parked) {
+    const auto end = is_parked ? errors_.begin() + parked_ : errors_.end();
+    const auto is_same = [&](const ItemJson& each) { return each["error"] == item["error"]; };
+    if (end - errors_.begin() >= std::ptrdiff_t{kLeadingErrorsMax} ||
+        std::any_of(errors_.begin(), end, is_same))
+      return;
+    std::erase_if(errors_, is_same);
+    errors_.insert(is_parked ? errors_.begin() + parked_++ : errors_.end(), std::move(item));
+  }
+
+  std::vector<ItemJson> errors_;
+  std::ptrdiff_t parked_ = 0;
+};
 
 class EntityViews {
  public:
@@ -50,10 +92,9 @@ class EntityViews {
 
   std::string inspect() {
     const bool shows_entity = options_.action == EntitiesAction::Show;
-    const auto listed =
-        options_.action == EntitiesAction::Tasks ? Visit::Subject::Tasks : Visit::Subject::Parked;
     ItemJson json{{"items_max", kInspectedItemsMax}};
     std::vector<Item> parked_calls;
+    LeadingErrors errors;
     // The state stays a string, because parsing it would round large integers.
     if (shows_entity)
       for (const Item& stored : shards_.items(Visit::Subject::Entities)) {
@@ -62,13 +103,20 @@ class EntityViews {
                      {"version", stored.version},
                      {"tables", tables_in(stored.json).lines}});
         parked_calls = parked_calls_of(stored, shards_.caller());
-        if (stored.workflow) json["workflow"] = workflow_of(stored, parked_calls).json;
+        if (!stored.workflow) continue;
+        WorkflowReport report = workflow_of(stored, parked_calls);
+        errors.add_end(report);
+        json["workflow"] = std::move(report.json);
       }
     for (const ItemList& list : kItemLists)
-      if (shows_entity || list.subject == listed)
-        for (const Item& item : shards_.items(list.subject, parked_calls))
-          if (!shows_entity || !is_listed_twice(list.subject, item))
-            json[list.name].push_back(item_json(list.subject, item));
+      if (shows_entity || list.action == options_.action)
+        for (const Item& item :
+             options_.until.empty() ? shards_.items(list.subject, parked_calls) : due_timers()) {
+          if (shows_entity && is_listed_twice(list.subject, item)) continue;
+          json[list.name].push_back(item_json(list.subject, item));
+          errors.add_item(list.subject, item);
+        }
+    if (shows_entity) json["errors"] = errors.items();
     return dumped_items(json);
   }
 
@@ -101,21 +149,25 @@ class EntityViews {
     std::string text = stored.empty() ? "" : "state: " + base::on_one_line(state) + "\n";
     text += tables.lines;
     std::vector<Item> parked_calls;
+    LeadingErrors errors;
     if (!stored.empty() && stored[0].workflow) {
       parked_calls = parked_calls_of(stored[0], shards_.caller());
       WorkflowReport report = workflow_of(stored[0], parked_calls);
       text += report.lines;
+      errors.add_end(report);
       json["workflow"] = std::move(report.json);
     }
-    for (const auto& [subject, list, label] : kItemLists) {
+    for (const auto& [subject, action, list, label] : kItemLists) {
       json[list] = ItemJson::array();
       for (const Item& item : shards_.items(subject, parked_calls)) {
         json[list].push_back(item_json(subject, item));
-        if (!is_listed_twice(subject, item))
-          text += fmt::format("{}: {}\n", label, item_line(subject, item));
+        if (is_listed_twice(subject, item)) continue;
+        text += fmt::format("{}: {}\n", label, item_line(subject, item));
+        errors.add_item(subject, item);
       }
     }
     if (text.empty()) throw base::CannotStart(absence);
+    text.insert(0, errors.lines());
     if (options_.json)
       text = dumped_items(json).insert(1, "\"state\":" + state + "," + entries) + "\n";
     if (state.size() > entities::kLargeStateBytes)
@@ -126,6 +178,20 @@ class EntityViews {
   }
 
  private:
+  std::vector<Item> due_timers() {
+    const auto until = std::get<Period>(parse_period(options_.since, options_.until)).until;
+    std::vector<Item> due;
+    const auto error =
+        shards_.walk(shards_.request_for(Visit::Subject::Timers), [&](entities::Page& page) {
+          for (Item& timer : page.items)
+            if (timer.unix_time < until && due.size() < kInspectedItemsMax)
+              due.push_back(std::move(timer));
+          return due.size() < kInspectedItemsMax;
+        });
+    if (error) throw base::CannotStart(error->text);
+    return due;
+  }
+
   WorkflowReport workflow_of(const Item& stored, const std::vector<Item>& parked_calls) {
     return report_workflow(stored, !shards_.items(Visit::Subject::Parked, parked_calls).empty());
   }

@@ -12,7 +12,7 @@ namespace ovid::app {
 /// These two print their results, and return the exit status.
 int list_items(const OperatorOptions& options, entities::Visit::Subject subject);
 int show_entity(const OperatorOptions& options);
-/// Returns an entity, the workflows, the parked work or the tasks as a JSON object, whose lists are
+/// Returns an entity, the workflows or one kind of pending work as a JSON object, whose lists are
 /// cut short if they are long. It only reads, whatever the action is. Throws base::CannotStart.
 std::string inspect_entities(const OperatorOptions& options);
 

@@ -128,6 +128,17 @@ class WorkflowReporter {
         {"notes", notes()}};
   }
 
+  /// A refusal has no source line, but the last error of a task that has given up may have one.
+  std::vector<std::string> errors() const {
+    if (!is_finished_ || end_.name == "result") return {};
+    std::vector<std::string> all{end_.words()};
+    for (std::size_t i = 0; i < run_.journal.size(); ++i)
+      if (const std::string& error = history_.steps[i].error;
+          !error.empty() && JournalOutcome(run_.journal[i].outcome).name == "gave_up")
+        all.push_back(fmt::format("{} gave up: {}", entry_words(run_.journal[i]), error));
+    return all;
+  }
+
  private:
   std::string run_words() const {
     return fmt::format(
@@ -241,7 +252,7 @@ class WorkflowReporter {
 
 WorkflowReport report_workflow(const entities::Item& entity, bool is_stuck) {
   const WorkflowReporter reporter(entity, is_stuck);
-  return {reporter.text(), reporter.json()};
+  return {reporter.text(), reporter.json(), reporter.errors()};
 }
 
 }  // namespace ovid::app

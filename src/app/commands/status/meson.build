@@ -2,6 +2,7 @@ app_commands_status_files = files(
   'credential_plan.cpp',
   'credential_query.cpp',
   'method_report.cpp',
+  'open_workflows.cpp',
   'request_rates.cpp',
   'rollout_status.cpp',
   'status_command.cpp',
@@ -10,12 +11,15 @@ app_commands_status_files = files(
   'status_report.cpp',
 )
 status_page_files = files(
+  '../../../analysis/view/page/isolate.js',
+  'page/address.js',
   'page/calls.js',
   'page/chart.js',
   'page/dom.js',
   'page/entities.js',
   'page/entity_list.js',
   'page/grid.js',
+  'page/lookup.js',
   'page/main.js',
   'page/status.css',
   'page/timeline.js',

@@ -20,6 +20,7 @@
 #include "app/commands/entities/entity_list.hpp"
 #include "app/commands/entities/entity_views.hpp"
 #include "app/commands/status/method_report.hpp"
+#include "app/commands/status/open_workflows.hpp"
 #include "app/commands/status/request_rates.hpp"
 #include "app/commands/status/status_report.hpp"
 #include "core/base/cannot_start.hpp"
@@ -152,8 +153,10 @@ class StatusMonitor {
       const auto shown = [&](const std::string& line) {
         return with_complete_commands(base::printable_lines(line), options_);
       };
-      findings.push_back(
-          {{"kind", kind}, {"text", shown(text)}, {"remedy", shown(report.remedies[text])}});
+      findings.push_back({{"kind", kind},
+                          {"text", shown(text)},
+                          {"remedy", shown(report.remedies[text])},
+                          {"lists", report.lists[text]}});
     };
     for (const StatusJson& each : report.json["problems"]) add("problem", each.get<std::string>());
     for (const StatusJson& each : report.json["warnings"]) add("warning", each.get<std::string>());
@@ -229,15 +232,21 @@ class StatusMonitor {
   std::deque<std::string> samples_;  // of the latest surveys
 };
 
-/// Handles a request of the page, which can name only the actions that read.
-std::string inspect_for_page(OperatorOptions options, EntitiesAction action,
-                             const std::string& body) {
+OperatorOptions options_of_request(OperatorOptions options, const std::string& body) {
   const StatusJson request = StatusJson::parse(body, nullptr, false);
   if (!request.is_object()) throw std::invalid_argument("expected a JSON object");
-  options.action = action;
   options.agent = request.value("agent", "");
   options.subject = request.value("subject", "");
   options.status = request.value("status", "");
+  options.until = request.value("until", "");
+  return options;
+}
+
+/// Handles a request of the page, which can name only the actions that read.
+std::string inspect_for_page(const OperatorOptions& served, EntitiesAction action,
+                             const std::string& body) {
+  OperatorOptions options = options_of_request(served, body);
+  options.action = action;
   if (const std::string error = entities_usage_error(options); !error.empty())
     throw std::invalid_argument(error);
   return inspect_entities(options);
@@ -254,9 +263,13 @@ int serve_status(const OperatorOptions& options) {
   };
   for (const auto& [path, action] :
        {std::pair("/show", EntitiesAction::Show), std::pair("/parked", EntitiesAction::Parked),
-        std::pair("/tasks", EntitiesAction::Tasks),
+        std::pair("/tasks", EntitiesAction::Tasks), std::pair("/sends", EntitiesAction::Sends),
+        std::pair("/timers", EntitiesAction::Timers),
         std::pair("/workflows", EntitiesAction::Workflows)})
     site.handlers[path] = std::bind_front(inspect_for_page, options, action);
+  site.handlers["/open"] = [&](const std::string& body) {
+    return dumped_items(survey_open_workflows(options_of_request(options, body)));
+  };
   site.handlers["/keys"] = std::bind_front(list_entities, options);
   site.announce = [](const std::string& address) {
     print_result(fmt::format("open {} in a browser; Ctrl-C stops the server\n", address));

@@ -9,7 +9,7 @@ import pytest
 import support
 from support import ROOT, manual, wait_until
 from support.exporter import scrape
-from support.status_page import MARKUP, click, photograph, serve, shows
+from support.status_page import MARKUP, click, follow, photograph, serve, shows
 from support.stepper import request
 
 GUIDE = (ROOT / "docs/operating/finished-workflows.md").read_text()
@@ -219,21 +219,21 @@ def test_ends_are_counted_without_histories_and_never_in_part(service):
 
 
 def check_timeline(page):
-    click(page, '#found [data-entity="Order/617"]')
+    follow(page, "found", "Order/617")
     shows(page, "found", "2 attempts; last error: ConnectionError: no route")
     assert '["1 Nowhere Lane",450]' in page.text("found")
     bars = page.run("return [...document.querySelectorAll('.bar')].map((bar) => "
                     "[bar.x, bar.width].map((each) => each.baseVal.valueInSpecifiedUnits))")
     assert len(bars) == 3 and bars == sorted(bars) and bars[0][0] == 0
     assert sum(bars[-1]) == pytest.approx(100, abs=1)
-    for name, *screen in ("timeline-narrow", 400, 800, "dark"), ("timeline", 1280, 770):
+    for name, *screen in ("timeline-narrow", 400, 800, "dark"), ("timeline", 1280, 850):
         page.emulate(*screen)
-        page.run("byId('applications').scrollIntoView(false)")
+        page.run("byId('found').scrollIntoView(false)")
         photograph(page, name)
         assert page.run("return document.documentElement.scrollWidth <= innerWidth")
-    click(page, '.timeline [data-entity="Parcel/617"]')
+    follow(page, "found", "Parcel/617")
     shows(page, "found", "Parcel/617 · ✕ refused")
-    click(page, '#found dd [data-entity="Order/617"]')
+    follow(page, "found", "Order/617")
     shows(page, "found", "Order/617 · ✕ refused")
     page.run("history.back()")
     shows(page, "found", "Parcel/617 · ✕ refused")
@@ -249,14 +249,14 @@ def test_the_page_draws_histories_as_text_and_only_for_operators(page, service):
     shop.end_quotes()
     shop.wait_for(hostile)
     page.visit(serve(service))
-    shows(page, "ends", "Order\t60\t2\t0\t0\t0")
+    shows(page, "ends", "Order\t0\t0\t0\t60\t2\t0\t0\t0")
     click(page, "#workflows")
     shows(page, "found", "Open workflows: 1")
     click(page, "#found .link")
     shows(page, "found", "Quote/open · open")
     assert page.run("return document.querySelectorAll('.bar.open').length") == 1
     photograph(page, "timeline-open")
-    click(page, '[data-type="Order"][data-outcome="refused"]')
+    click(page, '#ends [href$="type=Order&status=refused"]')
     shows(page, "found", "Finished workflows: 2")
     check_timeline(page)
 
@@ -266,7 +266,7 @@ def test_the_page_draws_histories_as_text_and_only_for_operators(page, service):
     shows(page, "found", "Finished workflows: 7")
     assert MARKUP * 2 in page.text("found") and page.run(markup) == 0
     photograph(page, "finished")
-    click(page, '#found [data-entity^="Order/%3C"]')
+    follow(page, "found", f"Order/{MARKUP}")
     shows(page, "found", f"ConnectionError: {MARKUP}")
     assert f"Order/{MARKUP} · " in page.text("found")
     click(page, ".timeline summary")
@@ -277,8 +277,8 @@ def test_the_page_draws_histories_as_text_and_only_for_operators(page, service):
     key = next(service.directory.glob("*.keys/observer*.key_secret"))
     address = serve(service, "--key", str(key), name="observer")
     page.visit(address)
-    shows(page, "ends", "Order\t60\t2")
-    assert page.run("return document.querySelectorAll('#ends button').length") == 0
+    shows(page, "ends", "Order\t–\t–\t–\t60\t2")
+    assert page.run("return document.querySelectorAll('#ends a').length") == 0
     assert not re.search("Nowhere|no such street|receipt", request(address, "/status", "0")[1])
     for path, asked in ("/workflows", {"status": "failed"}), ("/show", {"subject": "Order/617"}):
         reply = request(address, path, json.dumps({"agent": "shop", **asked}))[1]

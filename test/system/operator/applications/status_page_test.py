@@ -113,6 +113,8 @@ def test_the_page_follows_a_store_through_failures(service, page):
     address = serve(service)
     page.visit(address)
     shows(page, "verdict", "Healthy")
+    assert page.run("return document.querySelector('main').innerText").startswith("Boxes up")
+    photograph(page, "store")
     page.wait(lambda: page.text("groups").count("★ leader") == 2)
     client = service.redis("a")
 
@@ -204,6 +206,7 @@ def check_failing_calls(service, page):
     shows(page, "verdict", "Degraded, 1 problem")
     shows(page, "findings", "Mailbox.crash of it keeps failing")
     shows(page, "methods", f"RuntimeError: {MARKUP}")
+    assert "Refused or invalid" in page.text("methods")
     first = page.run("return document.querySelector('#methods tbody tr').innerText")
     assert re.match(r"Mailbox.crash ✕ failing\s+[\d.]+\s+✕ 100 %(\s+[\d.]+ m?s){2}\s+6\s+0\s+6\s",
                     first)
@@ -211,22 +214,22 @@ def check_failing_calls(service, page):
 
 def check_the_list_of_entities(page):
     def names():
-        return page.run("return [...document.querySelectorAll('#listed li')]"
+        return page.run("return [...document.querySelectorAll('#found li')]"
                         ".map((each) => each.innerText)")
 
     page.run("byId('type').value = 'Mailbox'; byId('type').dispatchEvent(new Event('change'))")
-    shows(page, "listed", "1 to 60 of 72")
+    shows(page, "found", "1 to 60 of 72")
     listed = names()
     photograph(page, "entities")
     click(page, "#next")
-    shows(page, "listed", "61 to 72 of 72")
+    shows(page, "found", "61 to 72 of 72")
     assert sorted(listed + names()) == sorted(
         f"Mailbox/{key}" for key in [MARKUP, "other", *(f"k{each}" for each in range(70))])
     click(page, "#previous")
-    shows(page, "listed", "1 to 60 of 72")
-    click(page, "#listed .link")
+    shows(page, "found", "1 to 60 of 72")
+    click(page, "#found li .link")
     shows(page, "found", '"sent bad"')
-    assert page.run("return document.querySelectorAll('img, #listed b, #methods b').length") == 0
+    assert page.run("return document.querySelectorAll('img, #found b, #methods b').length") == 0
 
 
 def test_an_application_shows_its_work_and_its_text_stays_text(service, page):

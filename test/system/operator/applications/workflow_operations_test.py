@@ -8,7 +8,7 @@ import pytest
 import support
 from support import PATIENCE, TIMEOUT, wait_until
 from support.http_gateway import PORTS, call
-from support.status_page import MARKUP, click, photograph, serve, shows
+from support.status_page import MARKUP, click, follow, photograph, serve, shows
 
 TRIPS = """
 import time
@@ -272,7 +272,7 @@ def test_the_page_shows_journals_and_their_text_stays_text(page, trips):
     click(page, "#workflows")
     shows(page, "found", f"Trip/{MARKUP} waits for the signal approve")
     photograph(page, "workflows")
-    click(page, '#found [data-entity^="Trip/%3C"]')
+    follow(page, "found", f"Trip/{MARKUP}")
     shows(page, "found", f'remark "{MARKUP}"')
     assert f"call Seats/{MARKUP}/reserve" in page.text("found")
     assert page.run("return document.querySelectorAll('img, #found b').length") == 0

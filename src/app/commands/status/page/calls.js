@@ -2,9 +2,9 @@
 "use strict";
 
 const METHOD_ROWS_MAX = 200;
-// Errors are the fault of the service. Rejections are the answer to what a client has asked.
+// Errors are the fault of the service. Refusals are the answer to what a client has asked.
 const ERROR_OUTCOMES = ["failed", "not_executed", "unknown"];
-const REJECTED_OUTCOMES = ["refused", "invalid", "not_found", "conflict"];
+const REFUSED_OUTCOMES = ["refused", "invalid", "not_found", "conflict"];
 const METHOD_STATES = {failing: ["bad", "failing"], suspect: ["warning", "suspect"]};
 
 const callsWith = ({calls}, outcomes = Object.keys(calls)) => sum(outcomes.map((name) => calls[name]));
@@ -41,7 +41,7 @@ function methodRows(method, showsAgent) {
       breakdownOf(recent, ERROR_OUTCOMES)),
     cell("minor", formatLatency(recent.median_ms)), cell("", formatLatency(recent.p99_ms)),
     cell("first minor", formatCount(callsWith(method)), breakdownOf(method, Object.keys(method.calls))),
-    [REJECTED_OUTCOMES, ERROR_OUTCOMES].map((outcomes) =>
+    [REFUSED_OUTCOMES, ERROR_OUTCOMES].map((outcomes) =>
       cell("minor", formatCount(callsWith(method, outcomes)), breakdownOf(method, outcomes))),
     cell("minor", formatLatency(method.median_ms)), cell("minor", formatLatency(method.p99_ms))),
   method.error !== null && html("tr", {"data-key": `${key} error`, class: "latest-error"},
@@ -63,7 +63,7 @@ function showCalls({applications, methods, http}) {
   const urgency = ({state, method}) => ({failing: 2, suspect: 1}[state] || -Number(method === "(unknown)"));
   const sorted = [...methods].sort((one, other) => urgency(other) - urgency(one));
   const heading = (kind, label, title = null) => html("th", {scope: "col", class: `number ${kind}`, title}, label);
-  const errors = "Calls that failed, were not executed, or have an unknown outcome";
+  const errors = "Calls that failed, were not executed (as in an overload), or have an unknown outcome";
   const latency = (kind) => [heading("minor", "Median"), heading(kind, "99th pct.")];
   render("methods", methods.length === 0 ? html("p", {class: "muted"}, "No running box has taken a call.")
     : html("table", {},
@@ -73,8 +73,8 @@ function showCalls({applications, methods, http}) {
           html("th", {scope: "colgroup", colspan: 5, class: "first minor"}, "Since each box started")),
         html("tr", {}, html("th", {scope: "col"}, "Method"),
           heading("first", "Calls/s"), heading("", "Errors", errors), latency(""), heading("first minor", "Calls"),
-          heading("minor", "Rejected", "Calls that were refused or invalid"), heading("minor", "Errors", errors),
-          latency("minor"))),
+          heading("minor", "Refused or invalid", "Calls that a handler refused, or whose request was wrong"),
+          heading("minor", "Errors", errors), latency("minor"))),
       html("tbody", {}, sorted.slice(0, METHOD_ROWS_MAX).map((each) => methodRows(each, applications.length > 1)))),
   methods.length > METHOD_ROWS_MAX && html("p", {class: "muted"},
     withCode(`These are ${METHOD_ROWS_MAX} of the methods; \`ovid status --json\` lists all.`)));

@@ -1,4 +1,4 @@
-// Builds and updates the page. Strings enter it only as text nodes or attribute values.
+// Builds and updates the page. Strings enter it only through render(), as text nodes or attribute values.
 "use strict";
 
 const byId = (id) => document.getElementById(id);
@@ -71,12 +71,16 @@ function patchChildren(parent, wantedParent) {
 // Gives the element these children. It keeps the nodes that it can, and with them the selection, the
 // focus and scroll positions.
 function render(id, ...children) {
-  patchChildren(byId(id), html("div", {}, children));
+  patchChildren(byId(id), isolateText(html("div", {}, children)));
 }
 
 function formatCount(count) {
   return count === null ? "–" : count.toLocaleString("en-US");
 }
+
+const formatBound = (count, isExact) => `${isExact ? "" : "at least "}${formatCount(count)}`;
+const counted = (count, noun, plural = `${noun}s`) => `${formatCount(count)} ${count === 1 ? noun : plural}`;
+const capitalized = (text) => text[0].toUpperCase() + text.slice(1);
 
 function formatRate(rate) {
   return rate.toLocaleString("en-US", {maximumFractionDigits: rate < 10 ? 1 : 0});
@@ -100,7 +104,7 @@ function marked(tone, ...children) {
 }
 
 async function ask(path, body, timeoutMs) {
-  const headers = {"X-Ovid-Token": location.hash.slice(1)};
+  const headers = {"X-Ovid-Token": TOKEN};
   const noReply = () => {
     throw new Error("no reply from `ovid status --serve`; is it still running?");
   };

@@ -1,14 +1,12 @@
-// Shows the work that applications hold, and looks up their entities on request.
+// Shows the work that applications hold, and their entities.
 "use strict";
 
-const LOOKUP_TIMEOUT_MS = 30000;
 const LISTED_ITEMS_MAX = 50;
-const ITEM_LISTS = {workflows: "Open workflows", timers: "Timers", sends: "Undelivered sends", tasks: "Open tasks",
-  parked: "Parked work"};
-let latestLookup = 0;
+const ITEM_LISTS = {parked: "Parked work", tasks: "Open tasks", sends: "Undelivered sends", timers: "Timers"};
+const WORK_LABELS = ["Entities", "Timers", "Sends", "Backlog", "Open tasks", "Oldest task", "Parked"];
 
-// A narrow window leaves out the first three counts.
-const workClass = (column) => (column < 3 ? "number minor" : "number");
+// A narrow window shows the label in the cell.
+const countCell = (label, value) => html("td", {class: "number", "data-label": label}, value);
 
 function workRow(name, groups) {
   const shards = groups.filter((group) => group.agent === name);
@@ -16,17 +14,17 @@ function workRow(name, groups) {
   const total = (field) => (known.length > 0 ? sum(known.map((each) => each[field])) : null);
   const limits = [...new Set(known.flatMap((each) => each.limits_reached))];
   const age = largest(known.map((each) => each.oldest_task_seconds));
-  const values = [
-    ...["entities", "timers", "sends"].map((field) => formatCount(total(field))),
-    formatBytes(total("backlog_bytes")), formatCount(total("tasks")),
-    total("tasks") > 0 ? formatSeconds(age) : "–",
-    marked(total("parked") > 0 ? "warning" : "", formatCount(total("parked")))];
+  const count = (field, action = field) =>
+    (total(field) > 0 ? link({action, agent: name}, formatCount(total(field))) : formatCount(total(field)));
+  const values = [count("entities", "keys"), count("timers"), count("sends"), formatBytes(total("backlog_bytes")),
+    count("tasks"), total("tasks") > 0 ? formatSeconds(age) : "–",
+    marked(total("parked") > 0 ? "warning" : "", count("parked"))];
   return html("tr", {"data-key": name},
     html("th", {scope: "row"}, name,
       known.length < shards.length &&
         html("small", {}, " ", marked("warning", `${known.length} of ${shards.length} shards report`)),
       limits.map((limit) => html("small", {}, " ", marked("bad", `at its ${limit}`)))),
-    values.map((value, column) => html("td", {class: workClass(column)}, value)));
+    values.map((value, index) => countCell(WORK_LABELS[index], value)));
 }
 
 function showApplications(view) {
@@ -38,10 +36,8 @@ function showApplications(view) {
   }
   byId("lookup").hidden = view.is_observer;
   byId("observer").hidden = !view.is_observer;
-  const labels = ["Entities", "Timers", "Sends", "Backlog", "Open tasks", "Oldest task", "Parked"];
-  render("work", view.founded && html("table", {},
-    html("thead", {}, html("tr", {}, html("th", {scope: "col"}, "Application"),
-      labels.map((label, column) => html("th", {scope: "col", class: workClass(column)}, label)))),
+  render("work", view.founded && html("table", {class: "counts"},
+    html("thead", {}, html("tr", {}, column("Application"), WORK_LABELS.map((label) => column(label, "number")))),
     html("tbody", {}, view.applications.map((name) => workRow(name, view.groups)))));
 }
 
@@ -58,80 +54,64 @@ function indented(json) {
   });
 }
 
+// Links to an entity of the application whose view is shown.
 function entityLink({type, key}) {
-  return html("button", {type: "button", class: "link",
-    "data-entity": [type, key].map(encodeURIComponent).join("/")}, `${type}/${key}`);
+  return link({action: "show", agent: lookup.place?.agent, type, key}, `${type}/${key}`);
 }
 
-function itemRow(item) {
+function itemSummary(item) {
   const details = [item.to && ["to ", entityLink(item.to)], item.from && ["from ", entityLink(item.from)],
     item.due && `due ${item.due}`, item.since && `since ${item.since}`,
     item.parked && "a parked task, which gets no further attempt",
     item.failures > 0 && `failed attempts: ${item.failures}`,
     item.cause && item.error === null && "waits behind an earlier one"].filter(Boolean);
-  return html("li", {},
-    html("div", {}, item.id && html("span", {class: "muted"}, `${item.id} `), entityLink(item.entity), " ",
-      html("code", {}, `${item.task || item.method} ${item.arguments}`)),
-    html("div", {class: "muted"}, details.map((each, index) => [index > 0 && " · ", each])),
-    item.error && html("pre", {class: "bad"}, item.error));
+  return [html("div", {}, item.id && html("span", {class: "muted"}, `${item.id} `), entityLink(item.entity), " ",
+    html("code", {}, `${item.task || item.method} ${item.arguments}`)),
+  html("div", {class: "muted"}, details.map((each, index) => [index > 0 && " · ", each]))];
 }
 
-function itemList(name, reply) {
+// Leaves out the errors with which the view has begun.
+function itemList(name, reply, heading) {
   const items = reply[name];
   if (!items) return null;
-  if (items[0].since) items.sort((one, other) => one.since.localeCompare(other.since));
-  const count = `${formatCount(items.length)}${items.length === reply.items_max ? " or more" : ""}`;
-  return [html("h3", {}, `${ITEM_LISTS[name]}: ${count}`),
-    html("ul", {}, items.slice(0, LISTED_ITEMS_MAX).map(name === "workflows" ? workflowRow : itemRow)),
+  const timeOf = (item) => item.since || item.due || "";
+  items.sort((one, other) => Boolean(other.error) - Boolean(one.error) || timeOf(one).localeCompare(timeOf(other)));
+  const row = (item) => html("li", {}, itemSummary(item),
+    item.error && !reply.errors?.some(({id}) => id === item.id) && html("pre", {class: "bad"}, item.error));
+  return [html(heading, {}, `${ITEM_LISTS[name]}: ${formatBound(items.length, items.length < reply.items_max)}`),
+    html("ul", {}, items.slice(0, LISTED_ITEMS_MAX).map(row)),
     items.length > LISTED_ITEMS_MAX && html("p", {class: "muted"},
       withCode(`These are ${LISTED_ITEMS_MAX} of them; \`ovid entities\` lists all.`))];
 }
 
-function entityView({entity, state, version, tables, workflow}) {
-  const subject = `${entity.type}/${entity.key}`;
-  const stored = [html("h3", {}, `${workflow ? "Fields" : subject}, written by v${version}`),
-    html("pre", {}, indented(state)), tables !== "" && html("pre", {}, tables)];
-  return workflow ? [workflowView(subject, workflow), state !== "{}" && stored] : stored;
+async function readWork({action, agent, until}) {
+  const nothing = {parked: "Nothing is parked.", tasks: "No task is open.", sends: "No send is undelivered.",
+    timers: `No timer is ${until ? "overdue" : "pending"}.`};
+  return itemList(action, await askAbout(action, {agent, until}), "h2") || html("p", {}, nothing[action]);
 }
 
-// `action` is show, parked, tasks or workflows. The result is not refreshed, so it says when it was read.
-function lookUp(action, subject = "", status = "") {
-  const wanted = {action, agent: byId("application").value, subject, status};
-  // The browser's Back button returns to the previous lookup.
-  if (JSON.stringify(wanted) !== JSON.stringify(history.state)) history.pushState(wanted, "");
-  showLookup(wanted);
+// `failure` has the members of the parked work or the task that has failed, if there is one.
+function leadingError(failure, subject) {
+  const {error, entity, cause, task, method, failures, since} = failure;
+  const origin = entity && [task ? "The task " : "The event ", html("code", {}, task || method),
+    `${entity.type}/${entity.key}` !== subject && [" of ", entityLink(entity)]];
+  const fate = () => {
+    if (!cause) return ` has failed ${counted(failures, "time")}. Ovid keeps trying it.`;
+    return task ? " is parked. Remove the cause, and run `ovid entities FILE AGENT retry`."
+      : ` was parked at ${since}. It runs again when you roll out corrected code.`;
+  };
+  return html("div", {class: "error"}, html("pre", {class: "bad"}, error), origin && html("p", {}, origin, withCode(fate())));
 }
 
-async function showLookup({action, agent, subject, status}) {
-  const lookup = ++latestLookup;
-  const present = (...children) => lookup === latestLookup &&
-    byId("found").replaceChildren(html("div", {}, children));
-  present(html("p", {class: "muted"}, "Reading…"));
-  try {
-    const reply = await ask(action, JSON.stringify({agent, subject, status}), LOOKUP_TIMEOUT_MS);
-    const lists = [...Object.keys(ITEM_LISTS).map((name) => itemList(name, reply)), finishedList(reply)].filter(Boolean);
-    const nothing = {show: `${subject} does not exist.`, parked: "Nothing is parked.", tasks: "No task is open.",
-      workflows: `No workflow${subject && ` of type ${subject}`} ${status === "open" ? "is open" : "matches within its retention"}.`};
-    present(html("p", {class: "muted"}, `Read from ${agent} at ${new Date().toLocaleTimeString()}`),
-      "state" in reply ? entityView(reply) : lists.length === 0 && html("p", {}, nothing[action]), lists);
-    // The list of entities may have pushed the result out of the window.
-    if (lookup === latestLookup) byId("found").scrollIntoView({block: "nearest"});
-  } catch (error) {
-    present(html("p", {}, marked("bad", withCode(error.message))));
-  }
+async function readEntity({agent, type, key}) {
+  const reply = await askAbout("show", {agent, subject: [type, key].map(encodeURIComponent).join("/")});
+  const {state, version, tables, workflow, errors} = reply;
+  const lists = Object.keys(ITEM_LISTS).map((name) => itemList(name, reply, "h3")).filter(Boolean);
+  if (state === undefined && lists.length === 0) return html("p", {}, `${type}/${key} does not exist.`);
+  const status = workflow?.outcome || (reply.parked ? "stuck" : errors.length > 0 ? "retrying" : workflow?.status);
+  return [html("h2", {}, `${type}/${key}`, status && [" · ", marked(STATUS_TONES[status], statusLabel(status))]),
+    errors.map((each) => leadingError(each, `${type}/${key}`)), workflow && workflowView(workflow, status === "stuck"),
+    state !== undefined && !(workflow && state === "{}") && [html("h3", {}, `Fields, written by v${version}`),
+      html("pre", {}, indented(state)), tables !== "" && html("pre", {}, tables)],
+    lists];
 }
-
-byId("lookup").addEventListener("submit", (event) => {
-  event.preventDefault();
-  // A type has no slash, so any later one belongs to the key, as in the names that lists show.
-  const [type, ...key] = byId("entity").value.trim().split("/");
-  lookUp("show", `${type}/${key.join("%2F")}`);
-});
-window.addEventListener("popstate", ({state}) => (state ? showLookup(state) : byId("found").replaceChildren()));
-for (const action of ["parked", "tasks"]) byId(action).addEventListener("click", () => lookUp(action));
-byId("applications").addEventListener("click", ({target}) => {
-  if (!target.dataset.entity) return;
-  byId("entity").value = target.dataset.entity;
-  byId("entity").focus();
-  lookUp("show", target.dataset.entity);
-});

@@ -1,9 +1,8 @@
-// Lists the entities of an application on request. The server sends them in batches of many pages.
+// Lists the entities of an application. The server sends them in batches of many pages.
 "use strict";
 
 const ENTITIES_PER_PAGE = 60;
 let listing = null; // the agent and type, the entities read so far, and the cursor of the next batch
-let listOfType = listEntities; // Choosing a type repeats the latest kind of list.
 
 function showTypes(view) {
   render("type", html("option", {value: ""}, "all types"),
@@ -12,7 +11,7 @@ function showTypes(view) {
 
 async function readBatch(list) {
   const {agent, type, cursor} = list;
-  const batch = await ask("keys", JSON.stringify({agent, type, cursor}), LOOKUP_TIMEOUT_MS);
+  const batch = await askAbout("keys", {agent, type, cursor});
   // Another click may have read this batch meanwhile.
   if (list.cursor !== cursor) return;
   const nameOf = (entity) => ({name: `${entity.type}/${entity.key}`});
@@ -23,48 +22,29 @@ async function readBatch(list) {
 }
 
 function entityPage({agent, type, entities, cursor, isSorted}, first) {
+  const turn = (id, label, from) =>
+    html("a", {id, class: "link", href: addressOf({action: "keys", agent, type, from})}, label);
   if (entities.length === 0) return html("p", {}, `${agent} has no entities${type && ` of type ${type}`}.`);
-  const end = Math.min(first + ENTITIES_PER_PAGE, entities.length);
-  const total = `${cursor === null ? "" : "at least "}${formatCount(entities.length)}`;
-  const turn = (id, label, to, isPossible) =>
-    html("button", {type: "button", id, "data-first": to, disabled: !isPossible && ""}, label);
-  return [html("div", {class: "heading"},
-    html("h3", {}, `Entities of ${agent}: ${formatCount(first + 1)} to ${formatCount(end)} of ${total}`,
-      !isSorted && html("small", {class: "muted"}, " · sorted only within each batch that is read")),
-    entities.length > ENTITIES_PER_PAGE && html("span", {},
-      turn("previous", "Previous", first - ENTITIES_PER_PAGE, first > 0), " ",
-      turn("next", "Next", end, end < entities.length))),
-  html("ul", {}, entities.slice(first, end).map((entity) =>
-    html("li", {title: `${entity.type}/${entity.key}`}, entityLink(entity))))];
-}
-
-async function showEntitiesFrom(first) {
-  const list = listing;
-  list.first = first;
-  const present = (content) => list === listing && list.first === first && render("listed", content);
-  try {
-    // One entity beyond the page shows whether there is a next one.
-    while (list.cursor !== null && list.entities.length <= first + ENTITIES_PER_PAGE) await readBatch(list);
-    present(entityPage(list, first));
-  } catch (error) {
-    present(html("p", {}, marked("bad", withCode(error.message))));
+  if (first >= entities.length) {
+    return html("p", {}, `The list ends after ${counted(entities.length, "entity", "entities")}. `,
+      turn("previous", "Go to its start", 0));
   }
+  const end = Math.min(first + ENTITIES_PER_PAGE, entities.length);
+  const total = formatBound(entities.length, cursor === null);
+  return [html("div", {class: "heading"},
+    html("h2", {}, `Entities of ${agent}: ${formatCount(first + 1)} to ${formatCount(end)} of ${total}`,
+      !isSorted && html("small", {class: "muted"}, " · sorted only within each batch that is read")),
+    first > 0 && turn("previous", "Previous", Math.max(0, first - ENTITIES_PER_PAGE)),
+    end < entities.length && turn("next", "Next", end)),
+  html("ul", {class: "keys"}, entities.slice(first, end).map((entity) => html("li", {}, entityLink(entity))))];
 }
 
-function listEntities() {
-  listOfType = listEntities;
-  listing = {agent: byId("application").value, type: byId("type").value, entities: [], cursor: []};
-  render("listed", html("p", {class: "muted"}, "Reading…"));
-  showEntitiesFrom(0);
+// The first page begins a new listing, which the later pages continue.
+async function readEntityList({agent, type, from}, isCurrent) {
+  const first = Number(from);
+  if (first === 0 || listing?.agent !== agent || listing.type !== type) listing = {agent, type, entities: [], cursor: []};
+  const list = listing;
+  // One entity beyond the page shows whether there is a next one.
+  while (isCurrent() && list.cursor !== null && list.entities.length <= first + ENTITIES_PER_PAGE) await readBatch(list);
+  return isCurrent() && entityPage(list, first);
 }
-
-byId("keys").addEventListener("click", listEntities);
-byId("type").addEventListener("change", () => listOfType());
-byId("application").addEventListener("change", () => {
-  listing = null;
-  render("listed");
-  showTypes(shown.view);
-});
-byId("listed").addEventListener("click", ({target}) => {
-  if (target.dataset.first) showEntitiesFrom(Number(target.dataset.first));
-});

@@ -13,13 +13,21 @@ const isStopped = (group) => group.leader === null || group.lost;
 const isDegraded = (group) => isStopped(group) || group.paused || group.failing !== null ||
   group.replicas.some((replica) => !replica.voting || replica.problem !== null);
 
+// Leaves out the lists that are empty.
+function listLinks({agent, actions}, {groups}) {
+  const hasItems = (action) => groups.some((group) => group.agent === agent &&
+    group.application?.[action === "timers" ? "timer_lag_seconds" : action] > 0);
+  return actions.filter(hasItems).map((action) => [" · ", link({action, agent, until: action === "timers" && "0s"},
+    `List the ${action === "timers" ? "overdue " : ""}${ITEM_LISTS[action].toLowerCase()}`)]);
+}
+
 function showFindings(view) {
   const labels = {problem: ["bad", "Problem"], warning: ["warning", "Warning"], note: ["", "Note"]};
   // A finding stays the same while only its counts and ages change.
   const keyOf = (text) => text.replace(/ \d+/g, "");
-  render("findings", view.findings.map(({kind, text, remedy}) =>
+  render("findings", view.findings.map(({kind, text, remedy, lists}) =>
     html("div", {class: `finding ${kind}-finding`, "data-key": keyOf(text)}, marked(...labels[kind]),
-      html("div", {}, html("div", {}, withCode(text)),
+      html("div", {}, html("div", {}, withCode(text), lists && !view.is_observer && listLinks(lists, view)),
         remedy !== "" && html("div", {class: "muted"}, withCode(remedy))))));
 }
 

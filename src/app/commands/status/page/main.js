@@ -11,7 +11,6 @@ function verdictOf(view, error) {
   if (error !== "") return ["unknown", "? Unknown"];
   if (view === null) return ["unknown", "Connecting…"];
   if (!view.boxes.some((box) => box.up)) return ["down", "✕ Down or unreachable"];
-  const counted = (count, noun) => `${count} ${noun}${count === 1 ? "" : "s"}`;
   const problems = counted(view.problems.length, "problem");
   const serving = view.groups.filter((group) => group.agent !== CONTROLLER).length - view.stopped.length;
   if (!view.founded || (serving === 0 && view.stopped.length > 0)) return ["down", `✕ Down, ${problems}`];
@@ -26,7 +25,7 @@ function showHeader(error) {
   const [tone, verdict] = verdictOf(view, error);
   const age = (Date.now() - shown.surveyedAt) / 1000;
   const name = view ? view.name : "ovid status";
-  document.title = `${name}: ${verdict}`;
+  document.title = isolatedString([titleOfPlace(), `${name}: ${verdict}`].filter(Boolean).join(" · "));
   document.body.classList.toggle("stale", error !== "");
   byId("verdict").className = tone;
   render("name", name);
@@ -52,13 +51,14 @@ function showView(view) {
   showGroups(view);
   showCalls(view);
   showApplications(view);
-  showEnds(view);
+  showWorkflowCounts(view);
   showTypes(view);
   const agents = [...new Set(shown.samples.flatMap((sample) => Object.keys(sample.agents)))].sort();
   render("charted", html("option", {value: ""}, "all agents"),
     agents.map((name) => html("option", {"data-key": name, value: name}, name)));
   byId("charted").hidden = agents.length < 2;
   showRates();
+  if (lookup.isDeferred) showAddress();
 }
 
 function takeNews(news) {
@@ -91,7 +91,6 @@ byId("chart").addEventListener("pointerleave", () => point(null));
 byId("charted").addEventListener("change", showRates);
 byId("filters").addEventListener("input", () => showGroups(shown.view));
 window.addEventListener("resize", showRates);
-// A new token means a new server, whose surveys have other numbers.
-window.addEventListener("hashchange", () => location.reload());
 showHeader("");
 poll();
+countOpenWorkflows();
