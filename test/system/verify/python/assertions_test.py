@@ -155,3 +155,16 @@ def test_a_check_that_a_test_passes_shows_values(tmp_path):
     done = subprocess.run([sys.executable, "script.py"], cwd=tmp_path, text=True,
                           capture_output=True, timeout=10 * support.TIMEOUT)
     assert "with these values: assert 1 == -1" in done.stderr
+
+
+def test_pytest_puts_no_values_into_the_violation_of_a_local_check(tmp_path):
+    allowed = [7]
+
+    def is_allowed(world):
+        assert [call.arguments["cents"] for call in world.calls_to(
+            sys.modules["shop"].Account.add) if call.arguments["cents"] < 0] + allowed == allowed
+
+    with pytest.raises(ovid.SimulationFailure) as raised:
+        ovid.explore(written(tmp_path, SHOP), invariants=[is_allowed], options=ONE_CALLER)
+    assert "is_allowed: AssertionError (assertions_test.py:" in str(raised.value)
+    assert "with these values: assert [-1000, 7] == [7]" in str(raised.value)

@@ -4,6 +4,7 @@ A simulation gives the user's functions new code, in which each operand is also 
 hidden local variable. The exception stays as it was, so the values are no part of a violation.
 """
 import ast
+import contextlib
 import functools
 import gc
 import linecache
@@ -104,6 +105,17 @@ def _replacements(file: str) -> dict[types.CodeType, types.CodeType]:
                     if new.get(key, old) != old}
     except (SyntaxError, ValueError, RecursionError):
         return {}
+
+
+def as_written(code: types.CodeType) -> types.CodeType:
+    """Returns the code of a function as its source has it, if that can be found."""
+    source = "".join(linecache.getlines(code.co_filename))
+    with contextlib.suppress(SyntaxError, ValueError, KeyError), warnings.catch_warnings(
+            action="ignore"):
+        plain = _functions_in(source, code.co_filename)[code.co_qualname, code.co_firstlineno]
+        if plain.co_freevars == code.co_freevars:
+            return plain
+    return code
 
 
 def keep_operands(checks: Iterable[object]) -> None:

@@ -17,6 +17,7 @@ from typing import Any
 
 from .._base.importing import MissingGuard
 from .._base.package import DIRECTORY
+from .._checks.assertions import as_written
 from .._checks.declarations import Description, Origin
 from .._checks.world import Invariant, Workload
 
@@ -134,11 +135,14 @@ class _Pickler(pickle.Pickler):
             return NotImplemented
         if not in_script and isinstance(named, Invariant):
             return _check_of, (sys.modules[value.__module__], value.__qualname__)
-        used = {name: value.__globals__[name] for name in _global_names(value.__code__)
+        code = value.__code__
+        if "@pytest_ar" in _global_names(code):  # Its asserts would put values into a violation.
+            code = as_written(code)
+        used = {name: value.__globals__[name] for name in _global_names(code)
                 if name in value.__globals__}
         state = (used, [cell.cell_contents for cell in value.__closure__ or ()],
                  value.__defaults__, value.__kwdefaults__)
-        return _new_function, (marshal.dumps(value.__code__),), state, None, None, _fill_function
+        return _new_function, (marshal.dumps(code),), state, None, None, _fill_function
 
 
 def _global_names(code: types.CodeType) -> Iterator[str]:
