@@ -38,6 +38,7 @@ LISTS = {
             node/feed, node/signals, deployment/*, */zmq_gateway, */http/http, */streams, */help,
             */redis_differential, */reference, */growing, */readme, */service_file, */erasing,
             */troubleshooting, */finished_workflows, */chat_room, */operator_decisions, */tutorial,
+            */starter,
             sdk/go/*, sdk/javascript/client, sdk/python/tables, verify/maelstrom/workloads *"""),
         Stage("lint", "@lint, @rules", computes=True, target="build.ninja"),
         Stage("unit", "@unit, @fuzz", computes=True, target="build.ninja"),
