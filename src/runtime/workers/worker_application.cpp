@@ -82,6 +82,13 @@ std::string failed_start_text(const std::string& name, const entities::WorkerPro
       name, advice.empty() ? why : fmt::format("cannot start: {}. The program {}", advice, why));
 }
 
+/// A stack trace is unreadable on one line, so this prints it. Returns a remark for the error.
+std::string show_output(const std::string& output) {
+  if (!output.contains('\n')) return quoted_output(output);
+  app::print_diagnostic(base::Severity::Error, output + '\n');
+  return "; its output is above";
+}
+
 /// Runs the program until it has greeted, and returns that process. Throws base::CannotStart.
 std::unique_ptr<WorkerProcess> first_worker(const std::string& name,
                                             const WorkerProcess::Setup& setup,
@@ -99,7 +106,8 @@ std::unique_ptr<WorkerProcess> first_worker(const std::string& name,
     if ((cause == Lifecycle::Cause::Interruption && starts < kInterruptedStartsMax) ||
         (cause == Lifecycle::Cause::Crash && starts < kCrashedFirstStartsMax))
       continue;
-    const std::string text = failed_start_text(name, setup.program, why);
+    std::string text = failed_start_text(name, setup.program, why);
+    if (!setup.quotes_output) text += show_output(process->first_output());
     if (is_transient) throw TransientFailure(text);
     throw base::CannotStart(text);
   }
@@ -183,13 +191,15 @@ struct WorkerApplication::OwnChild {
 };
 
 WorkerApplication::WorkerApplication(std::string name, entities::WorkerProgram program,
-                                     bool is_tested, base::Duration start_timeout)
+                                     bool is_tested, bool is_serving)
     : name_(std::move(name)), program_(std::move(program)) {
   const WorkerProcess::Setup setup{.program = program_,
                                    .role = WorkerProcess::Role::Handlers,
                                    .log = [](base::Severity, std::string_view) {},
-                                   .wants_constants = is_tested};
-  const std::unique_ptr<WorkerProcess> process = first_worker(name_, setup, start_timeout);
+                                   .wants_constants = is_tested,
+                                   .quotes_output = is_serving};
+  const std::unique_ptr<WorkerProcess> process =
+      first_worker(name_, setup, is_serving ? program_.start_timeout : kWorkerStartTimeout);
   hello_ = process->hello();
   code_version_ = process->code().version;
   code_hash_ = process->code().hash;
@@ -361,8 +371,8 @@ const app::AgentKind& WorkerLoader::load(const std::string& type) {
   try {
     const entities::WorkerProgram program{
         worker_command_for(name, (directory / name).lexically_normal())};
-    const auto code = std::make_shared<WorkerApplication>(
-        name, program, is_simulating_, is_serving_ ? program.start_timeout : kWorkerStartTimeout);
+    const auto code =
+        std::make_shared<WorkerApplication>(name, program, is_simulating_, is_serving_);
     app::AgentKind kind = entities::kind_of(type, code, code->code_version(), code->code_hash());
     extend(kind, code);
     programs_[type] = code;

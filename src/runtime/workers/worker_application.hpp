@@ -45,9 +45,10 @@ class WorkerApplication final : public entities::Application {
   using OnRead = std::function<nlohmann::json(const nlohmann::json&)>;
 
   /// Runs the program once, for its description. `name` is what messages call it. The
-  /// schema has the constants of the code only for a test. Throws base::CannotStart.
+  /// schema has the constants of the code only for a test. Unless its box is serving, a program
+  /// that fails to start has its output shown on standard error. Throws base::CannotStart.
   WorkerApplication(std::string name, entities::WorkerProgram program, bool is_tested = true,
-                    base::Duration start_timeout = kWorkerStartTimeout);
+                    bool is_serving = false);
   WorkerApplication(const WorkerApplication&) = delete;
   WorkerApplication& operator=(const WorkerApplication&) = delete;
   ~WorkerApplication() override;

@@ -301,12 +301,17 @@ void WorkerProcess::check_exit(base::Time now) {
   };
   printed_.feed("\n", log_unfinished, [] {});
   std::string printed;
-  if (!lifecycle().has_greeted() && setup_.role == Role::Handlers) {
-    first_output_.erase(first_output_.find_last_not_of(" \r\n") + 1);
-    if (!first_output_.empty())
-      printed = "; it printed: " + base::on_one_line(redactor_.redacted(first_output_));
-  }
+  if (!lifecycle().has_greeted() && setup_.role == Role::Handlers && setup_.quotes_output)
+    printed = quoted_output(first_output());
   state().exit(ending_of(*exit), printed);
+}
+
+std::string WorkerProcess::first_output() const {
+  return redactor_.redacted(first_output_.substr(0, first_output_.find_last_not_of(" \r\n") + 1));
+}
+
+std::string quoted_output(const std::string& output) {
+  return output.empty() ? "" : "; it printed: " + base::on_one_line(output);
 }
 
 Lifecycle::Ending WorkerProcess::ending_of(const app::ChildProcess::Exit& exit) const {

@@ -48,6 +48,7 @@ class WorkerProcess final : public HandlerProcess, public TaskProcess {
     /// If these two are set, the lines of attempts go here instead of to `log`.
     const entities::Schema* schema = nullptr;
     base::LogWithFields attempt_log{};
+    bool quotes_output = true;  ///< The ending of a failed start includes first_output().
   };
   /// May throw nlohmann::json::exception if the reply is malformed, which ends the worker.
   using OnReply = std::function<void(nlohmann::json&)>;
@@ -65,6 +66,8 @@ class WorkerProcess final : public HandlerProcess, public TaskProcess {
   /// These two are known once the worker has greeted.
   const nlohmann::json& hello() const { return hello_; }
   Code code() const;
+  /// Returns the end of what the worker has printed before its greeting, without secrets.
+  std::string first_output() const;
 
   bool is_pipelined() const override { return is_pipelined_; }
   void handle(const entities::HandlerInput& input, OnFinished on_finished) override;
@@ -127,5 +130,8 @@ class WorkerProcess final : public HandlerProcess, public TaskProcess {
   std::string first_output_;  // the end of what it has printed before its greeting
   entities::TracebackCounts task_tracebacks_;
 };
+
+/// Returns the remark with which a message of one line quotes a worker's output.
+std::string quoted_output(const std::string& output);
 
 }  // namespace ovid::workers
