@@ -8,6 +8,7 @@ app_commands_entities_files = files(
   'entity_pages.cpp',
   'entity_tables.cpp',
   'entity_views.cpp',
+  'open_workflows.cpp',
   'shard_client.cpp',
   'work_actions.cpp',
   'workflow_actions.cpp',

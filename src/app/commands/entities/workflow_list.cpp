@@ -12,8 +12,10 @@
 #include <fmt/ranges.h>
 
 #include "app/commands/entities/dates.hpp"
+#include "app/commands/entities/open_workflows.hpp"
 #include "app/commands/entities/shard_client.hpp"
 #include "core/base/cannot_start.hpp"
+#include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/words.hpp"
 #include "platform/cli/results.hpp"
@@ -131,6 +133,40 @@ void hint_if_finished(const OperatorOptions& options, ShardClient& shards) {
   });
 }
 
+void list_open(const OperatorOptions& options, ShardClient& shards, ItemPrinter& printer) {
+  const FailingWorkflows failing = failing_workflows(options);
+  shards.visit(shards.open_workflows(), [&](const entities::Item& item) {
+    const auto found = failing.failures.find(item.entity);
+    const WorkflowFailure failure =
+        found == failing.failures.end() ? WorkflowFailure() : found->second;
+    ItemJson json = open_workflow_json(item);
+    json["error"] = text_or_null(failure.error);
+    std::string line = open_workflow_line(item);
+    if (!failure.error.empty()) {
+      if (!item.is_parked) line += failure.state == OpenState::Stuck ? "; stuck" : "; retrying";
+      line += ": " + base::on_one_line(failure.error);
+    }
+    printer.print(json, line);
+  });
+}
+
+/// An exception leaves its workflow open, so a list of failed workflows lacks it.
+void note_failing(const OperatorOptions& options) {
+  const FailingWorkflows failing = failing_workflows(options);
+  const auto note = [&](OpenState state, const char* predicate, const char* action) {
+    const auto count = static_cast<std::size_t>(std::ranges::count_if(
+        failing.failures, [&](const auto& each) { return each.second.state == state; }));
+    if (count == 0) return;
+    print_error(with_complete_commands(
+        fmt::format("note: {}{} {} {}; see `ovid entities FILE {} {}`\n",
+                    failing.is_complete ? "" : "at least ", base::counted(count, "open workflow"),
+                    count == 1 ? "is" : "are", predicate, options.agent, action),
+        options));
+  };
+  note(OpenState::Stuck, "stuck", "parked");
+  note(OpenState::Retrying, "retrying a failed task", "tasks");
+}
+
 }  // namespace
 
 base::Error workflow_selection_error(const OperatorOptions& options) {
@@ -152,10 +188,7 @@ int list_workflows(const OperatorOptions& options) {
   const auto selection = std::get<WorkflowSelection>(workflow_selection_of(options));
   ShardClient shards(options);
   ItemPrinter printer(options.json);
-  if (selection.has_open)
-    shards.visit(shards.open_workflows(), [&](const entities::Item& item) {
-      printer.print(open_workflow_json(item), open_workflow_line(item));
-    });
+  if (selection.has_open) list_open(options, shards, printer);
   const auto limit =
       static_cast<std::size_t>(options.limit.value_or(std::numeric_limits<int>::max()));
   for (const FinishedWorkflow& each : newest_finished(shards, selection, limit))
@@ -165,6 +198,8 @@ int list_workflows(const OperatorOptions& options) {
     shards.warn_of_unknown_type();
     if (options.status.empty() && selection.outcomes.empty()) hint_if_finished(options, shards);
   }
+  if (!selection.has_open && !selection.outcomes.contains(WorkflowOutcome::Returned))
+    note_failing(options);
   return 0;
 }
 
@@ -172,9 +207,6 @@ ItemJson inspect_workflows(const OperatorOptions& options, std::size_t items_max
   const auto selection = std::get<WorkflowSelection>(workflow_selection_of(options));
   ShardClient shards(options, items_max);
   ItemJson json{{"items_max", items_max}};
-  if (selection.has_open)
-    for (const entities::Item& item : shards.items(shards.open_workflows()))
-      json["workflows"].push_back(open_workflow_json(item));
   for (const FinishedWorkflow& each : newest_finished(shards, selection, items_max))
     json["finished"].push_back(each.json());
   return json;

@@ -1,4 +1,4 @@
-#include "app/commands/status/open_workflows.hpp"
+#include "app/commands/entities/open_workflows.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -28,14 +28,18 @@ constexpr std::chrono::seconds kSurveyedListTimeMax{3};
 constexpr std::size_t kSurveyedLookupsMax = 100;
 constexpr std::size_t kListedWorkflowsMax = 50;
 
+/// The call of a selected workflow may be parked at an entity of any type.
+OperatorOptions without_subject(OperatorOptions options) {
+  options.subject.clear();
+  return options;
+}
+
 class OpenWorkflowSurvey {
  public:
-  /// `options` must have no subject, because a call is parked at an entity of another type.
-  OpenWorkflowSurvey(const OperatorOptions& options, std::string type)
-      : shards_(options), type_(std::move(type)) {
-    entities::Visit open = shards_.open_workflows();
-    open.type = type_;
-    has_all_open_ = read(open, std::bind_front(&OpenWorkflowSurvey::add_open, this));
+  OpenWorkflowSurvey(OperatorOptions options, entities::Visit selection)
+      : options_(without_subject(std::move(options))), shards_(options_), type_(selection.type) {
+    selection.only_open = true;
+    has_all_open_ = read(selection, std::bind_front(&OpenWorkflowSurvey::add_open, this));
     if (open_.empty() && has_all_open_) return;
     read_failures();
     if (!has_all_open_) look_up_failed();
@@ -71,15 +75,19 @@ class OpenWorkflowSurvey {
         {"workflows", std::move(listed)}};
   }
 
+  FailingWorkflows failing() const {
+    FailingWorkflows found{.is_complete = has_all_failures_};
+    for (const auto& [entity, workflow] : open_)
+      if (workflow.state != State::Waiting)
+        found.failures[entity] = {workflow.state, workflow.item.error};
+    return found;
+  }
+
  private:
-  enum class State : std::uint8_t { Stuck, Retrying, Waiting };  // the worst first
+  using State = OpenState;
   struct Workflow {
     entities::Item item;
     State state;
-  };
-  struct Failure {
-    State state = State::Waiting;
-    std::string error{};
   };
 
   static const char* name_of(State state) {
@@ -109,7 +117,7 @@ class OpenWorkflowSurvey {
   }
 
   void add_failure(const entities::EntityId& entity, State state, const std::string& error) {
-    Failure& failure = failures_[entity];
+    WorkflowFailure& failure = failures_[entity];
     if (state < failure.state || (state == failure.state && failure.error.empty()))
       failure = {state, error};
   }
@@ -148,23 +156,30 @@ class OpenWorkflowSurvey {
       }
   }
 
+  const OperatorOptions options_;
   ShardClient shards_;
   const std::string type_;
   std::map<entities::EntityId, Workflow> open_;
-  std::map<entities::EntityId, Failure> failures_;  // of workflows and plain entities
+  std::map<entities::EntityId, WorkflowFailure> failures_;  // of workflows and plain entities
   bool has_all_open_ = true;
   bool has_all_failures_ = true;
 };
 
 }  // namespace
 
-ItemJson survey_open_workflows(OperatorOptions options) {
+FailingWorkflows failing_workflows(const OperatorOptions& options) try {
+  return OpenWorkflowSurvey(options, std::get<entities::Visit>(filter_of(options.subject)))
+      .failing();
+} catch (const base::CannotStart&) {
+  return {};
+}
+
+ItemJson survey_open_workflows(const OperatorOptions& options) {
   const std::string& status = options.status;
   if (status != "open" && status != "stuck" && status != "retrying")
     throw base::CannotStart(
         fmt::format("unknown status `{}`; expected open, stuck or retrying", base::shown(status)));
-  std::string type = std::exchange(options.subject, "");
-  return OpenWorkflowSurvey(options, std::move(type)).json(status);
+  return OpenWorkflowSurvey(options, {.type = options.subject}).json(status);
 }
 
 }  // namespace ovid::app
