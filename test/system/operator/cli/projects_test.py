@@ -100,8 +100,8 @@ class Projects(ProjectCase):
     def test_the_stack_trace_of_a_failed_start_keeps_its_lines(self):
         self.write("app", "#!/bin/sh\nprintf 'app.mjs:3\\nSyntaxError\\033[2J\\n'; exit 1\n", 0o755)
         self.write("s.toml", SERVICE.format("worker:app"))
-        for command in "check", "explore", "grid":
-            self.assertRegex(self.ovid(command, "s.toml", status=1),
+        for command, status in ("check", 1), ("explore", 2), ("grid", 1):
+            self.assertRegex(self.ovid(command, "s.toml", status=status),
                              r"\Aapp.mjs:3\nSyntaxError\\x1b\[2J\ns.toml:.*its output is above\n")
 
     def test_code_in_place_of_the_service_file_gets_advice(self):
