@@ -3,11 +3,9 @@
 #include <algorithm>
 #include <map>
 #include <string>
-#include <string_view>
 #include <utility>
 #include <vector>
 
-#include "core/base/words.hpp"
 #include "verify/explore/application/settling.hpp"
 #include "verify/sim/shrinker.hpp"
 
@@ -159,30 +157,9 @@ bool fails_without_races(const Model& model, const Schedule& schedule) {
   return execution.violation().has_value();
 }
 
-/// Returns a violation without the numbers in its message, which change when a call is left out.
-/// What has failed stays, and so does the line in "shop.py:12". A message that is only a number
-/// stays too, because nothing else would tell it from others.
-std::string identity_of(const Model& model, const Trial& trial) {
-  const std::string violation = trial.violation.value_or("");
-  const auto [first, rest] = base::halves_of(violation, ':');
-  const std::string_view message = std::ranges::contains(model.agents, first, &Actor::name)
-                                       ? base::halves_of(rest, ':').second
-                                       : rest;
-  if (message.substr(0, message.rfind(" (")).find_first_not_of(" -.0123456789") == message.npos)
-    return violation;
-  const auto is_digit = [](char each) { return each >= '0' && each <= '9'; };
-  std::string identity = violation.substr(0, violation.size() - message.size()) + ' ';
-  for (const char each : message)
-    if (is_digit(each) ? identity.ends_with(':') || is_digit(identity.back())
-                       : each != '-' && each != '.')
-      identity += each;
-  return identity;
-}
-
 /// The text of a livelock depends on the fuel, of which shrinking has less.
-bool is_same_violation(const Model& model, const Trial& one, const Trial& other) {
-  if (!has_settled_long(one) || !has_settled_long(other))
-    return identity_of(model, one) == identity_of(model, other);
+bool is_same_violation(const Trial& one, const Trial& other) {
+  if (!has_settled_long(one) || !has_settled_long(other)) return one.violation == other.violation;
   return one.is_endless || other.is_endless ||
          sim::is_same_check(one.violation.value_or(""), other.violation.value_or(""));
 }
@@ -199,7 +176,7 @@ Trial shrink_in_stages(const Model& model, Trial failure, int stages_max,
     if (!follows(scripts_of(model, each), scripts, may_skip)) return Trial();
     Trial trial = run_schedule(model, each, stages_max);
     const bool is_other = may_skip && trial.violation &&
-                          (!is_same_violation(model, trial, failure) ||
+                          (!is_same_violation(trial, failure) ||
                            (needs_race && fails_without_races(model, trial.schedule)));
     return is_other ? Trial() : trial;
   };

@@ -108,18 +108,6 @@ def test_shrinking_keeps_a_call_without_which_the_violation_differs(service):
     assert "balanced: -1" in report and "3 steps (shrunk from 4)" in report
 
 
-@pytest.mark.parametrize("assertion, shown, steps", [
-    ("cents >= 0, f'{cents / 2} cents are missing'", "-3.0 cents are missing", 2),
-    ("cents >= 0, f'balance: {cents}'", "balance: -6", 2),
-    ("cents > -5, 'low'\n    assert cents >= 0, 'low'", "low", 3),
-    ("cents >= 0, 'low' if cents > -5 else 'very low'", "low", 3)])
-def test_only_the_numbers_in_a_message_may_change_in_shrinking(service, assertion, shown, steps):
-    file = service(ACCOUNT, check("invariant", assertion),
-                   script("add, 'ann', 5", "close, 'ann'", "add, 'ann', -6"))
-    report = str(failure_of(file, calls=3, options=ONE_CALLER))
-    assert f"balanced: {shown} (" in report and f"{steps} steps (shrunk from 4)" in report
-
-
 def test_shrinking_keeps_a_call_without_which_the_failure_needs_no_race(service):
     file = service(ACCOUNT, """
     @ovid.public

@@ -119,7 +119,7 @@ def report_of(*arguments):
 
 
 @pytest.mark.parametrize("message, summary", [
-    ("", "AssertionError"), (", f'ann has {cents(world)} cents'", "ann has -1000 cents")])
+    ("", "AssertionError"), (", 'ann is overdrawn'", "ann is overdrawn")])
 def test_a_report_has_the_values_of_the_shrunk_run(tmp_path, message, summary):
     """The first run that fails has a balance of -400."""
     source = SHOP + f"\n@ovid.invariant\ndef solvent(world):\n    assert cents(world) >= 0{message}"
