@@ -81,6 +81,9 @@ def failure_in(variables):
     ("helper(3)", "3 < 0"),
     ("def inner(): assert calls != []\n    inner()", "[] != []"),
     ("assert calls", None),
+    ("assert 1 < 2; assert locals() != {}", None),
+    ("for n in 1, 2:\n        try: assert n == 2\n"
+     "        except AssertionError as error: first = error\n    raise first", None),
     ("assert 1 < 2; raise AssertionError", None),
     ("try: assert 2 < 1\n    except AssertionError: pass\n    assert calls", None)])
 def test_the_operands_are_shown(tmp_path, body, shown):
@@ -102,6 +105,14 @@ def test_a_function_keeps_its_code_if_its_file_has_changed(tmp_path):
     exec(compile("def check():\n    assert 2 < 1\n", file, "exec"), variables := {})
     keep_operands([])
     assert values_in(failure_in(variables)) == ""
+
+
+def test_an_optimized_python_still_skips_asserts(tmp_path):
+    (tmp_path / "script.py").write_text(
+        "from ovid._checks.assertions import keep_operands\n"
+        "def check():\n    assert [][0] == 1\nkeep_operands([check])\ncheck()\n")
+    subprocess.run([sys.executable, "-O", "script.py"], cwd=tmp_path, check=True,
+                   timeout=support.TIMEOUT)
 
 
 def written(tmp_path, source, kind="shop"):

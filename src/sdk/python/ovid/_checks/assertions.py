@@ -20,6 +20,8 @@ from .._base.package import DIRECTORY, is_authors_file
 _VALUE_CHARACTERS_MAX = 200
 _UNEVALUATED = "<not evaluated>"
 _FAILED = "@failed"  # the lines of the assert that has failed, its template, and its operand count
+# A function that uses one of these names would see the hidden variables.
+_REFLECTION = frozenset({"locals", "vars", "dir", "f_locals"})
 _OPERATORS = {ast.Eq: "==", ast.NotEq: "!=", ast.Lt: "<", ast.LtE: "<=", ast.Gt: ">", ast.GtE: ">=",
               ast.Is: "is", ast.IsNot: "is not", ast.In: "in", ast.NotIn: "not in"}
 
@@ -71,7 +73,7 @@ class _Rewriter(ast.NodeTransformer):
             return node
         names: list[str] = []
         test, template = _capture(node.test, names)
-        reset = _assignment(names, _UNEVALUATED)
+        reset = _assignment([*names, _FAILED], _UNEVALUATED)
         note = _assignment([_FAILED], (node.lineno, node.end_lineno, template, len(names)))
         for each in *ast.walk(reset), *ast.walk(note):
             ast.copy_location(each, node)
@@ -95,14 +97,14 @@ def _functions_in(source: str | ast.Module, file: str) -> dict[tuple[str, int], 
 def _replacements(file: str) -> dict[types.CodeType, types.CodeType]:
     """Returns the new code by the old. If the file has changed, no running function has the old."""
     source = "".join(linecache.getlines(file))
-    if "assert" not in source:
+    if "assert" not in source or not __debug__:
         return {}
     try:
         with warnings.catch_warnings(action="ignore"):  # The import has shown them.
             tree = ast.fix_missing_locations(_Rewriter().visit(ast.parse(source)))
             new = _functions_in(tree, file)
             return {old: new[key] for key, old in _functions_in(source, file).items()
-                    if new.get(key, old) != old}
+                    if new.get(key, old) != old and _REFLECTION.isdisjoint(old.co_names)}
     except (SyntaxError, ValueError, RecursionError):
         return {}
 
@@ -146,7 +148,8 @@ def values_in(error: BaseException) -> str:
         return ""
     *_, (frame, line) = traceback.walk_tb(error.__traceback__)
     variables = frame.f_locals
-    first, last, template, count = variables.get(_FAILED, (0, -1, "", 0))
+    failed = variables.get(_FAILED)
+    first, last, template, count = failed if isinstance(failed, tuple) else (0, -1, "", 0)
     if not first <= line <= last:
         return ""
     values = [variables[f"@{number}"] for number in range(count)]
