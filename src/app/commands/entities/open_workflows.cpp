@@ -24,7 +24,7 @@ namespace {
 // The bounds of reading one list.
 constexpr std::size_t kSurveyedItemsMax = 10'000;
 constexpr std::chrono::seconds kSurveyedListTimeMax{3};
-/// Beyond the list of open workflows, so many entities with a failure are looked up one by one.
+/// Beyond the list of open workflows, this many entities with a failure are looked up one by one.
 constexpr std::size_t kSurveyedLookupsMax = 100;
 constexpr std::size_t kListedWorkflowsMax = 50;
 

@@ -207,6 +207,9 @@ ItemJson inspect_workflows(const OperatorOptions& options, std::size_t items_max
   const auto selection = std::get<WorkflowSelection>(workflow_selection_of(options));
   ShardClient shards(options, items_max);
   ItemJson json{{"items_max", items_max}};
+  if (selection.has_open)
+    for (const entities::Item& item : shards.items(shards.open_workflows()))
+      json["workflows"].push_back(open_workflow_json(item));
   for (const FinishedWorkflow& each : newest_finished(shards, selection, items_max))
     json["finished"].push_back(each.json());
   return json;

@@ -16,7 +16,7 @@ base::Error workflow_selection_error(const OperatorOptions& options);
 /// Prints the selected open workflows, and then the finished ones, newest first. Returns the exit
 /// status, or throws base::CannotStart.
 int list_workflows(const OperatorOptions& options);
-/// Returns the finished ones as the list `finished`, with at most `items_max` items.
+/// Returns the same as the lists `workflows` and `finished`, each with at most `items_max` items.
 ItemJson inspect_workflows(const OperatorOptions& options, std::size_t items_max);
 
 }  // namespace ovid::app

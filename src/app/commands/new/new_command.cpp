@@ -223,8 +223,7 @@ std::variant<NewOptions, std::string> new_options_of(const NewOptions& options) 
       name.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789_-") != std::string::npos)
     return fmt::format(
         "invalid name \"{}\"; expected up to {} lowercase letters, digits, hyphens and "
-        "underscores, "
-        "beginning with a letter and not ending with a hyphen",
+        "underscores, beginning with a letter and not ending with a hyphen",
         base::shown(name), kProjectNameBytesMax);
   const ProjectTemplate project = template_for(options);
   if (is_reserved(options, project))

@@ -95,7 +95,7 @@ void note_if_workflow(CallClient& client, const OperatorOptions& options,
   const std::string result =
       fmt::format("{}/{}", entities::path_of(entity), entities::kWorkflowResultQuery);
   print_error(with_complete_commands(
-      fmt::format("note: --wait applies only to queries; to wait for the end of this workflow, run "
+      fmt::format("note: --wait does not wait for the end of a workflow here; for that, run "
                   "`ovid call FILE {} {} --wait {}`\n",
                   options.agent, shell_word(base::on_one_line(result)), options.wait_seconds),
       options));

@@ -248,7 +248,9 @@ def test_the_page_draws_histories_as_text_and_only_for_operators(page, service):
     shop.call(hostile + "/place", address=MARKUP * 20 + "end", cents=1)
     shop.end_quotes()
     shop.wait_for(hostile)
-    page.visit(serve(service))
+    page.visit(address := serve(service))
+    listed = json.loads(request(address, "/workflows", '{"agent": "shop"}')[1])["workflows"]
+    assert {"type": "Quote", "key": "open"} in [each["entity"] for each in listed]
     shows(page, "ends", "Order\t0\t0\t0\t60\t2\t0\t0\t0")
     click(page, "#workflows")
     shows(page, "found", "Open workflows: 1")

@@ -235,7 +235,8 @@ def test_each_view_has_an_address(service, page):
             ("nothing", "unknown view nothing"), ("show?type=Order", "needs a type and a key"),
             ("parked?agent=other", "unknown application other; expected shop"),
             ("workflows?status=late", "unknown status late"), ("keys?from=-1", "a whole number"),
-            ("keys?from=600", "The list ends after"), ("tasks?colour=1", "unknown parameter"),
+            ("keys?from=600", "The list ends after"), ("keys?from=999999999", "too far"),
+            ("tasks?colour=1", "unknown parameter"),
             ("show?type=Order&key=%zz", "Order/%zz does not exist"),
             ("constructor", "unknown view"),
             ("show?type=Other&key=1", "Other"), ("timers?until=soon", "soon")]:

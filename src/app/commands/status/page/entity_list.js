@@ -2,6 +2,7 @@
 "use strict";
 
 const ENTITIES_PER_PAGE = 60;
+const SKIPPED_ENTITIES_MAX = 20000; // An address may point anywhere, and the list can only be read in order.
 let listing = null; // the agent and type, the entities read so far, and the cursor of the next batch
 
 function showTypes(view) {
@@ -44,6 +45,10 @@ async function readEntityList({agent, type, from}, isCurrent) {
   const first = Number(from);
   if (first === 0 || listing?.agent !== agent || listing.type !== type) listing = {agent, type, entities: [], cursor: []};
   const list = listing;
+  if (first > list.entities.length + SKIPPED_ENTITIES_MAX) {
+    return html("p", {}, "This position is too far into the list. ",
+      html("a", {id: "previous", class: "link", href: addressOf({action: "keys", agent, type})}, "Go to its start"));
+  }
   // One entity beyond the page shows whether there is a next one.
   while (isCurrent() && list.cursor !== null && list.entities.length <= first + ENTITIES_PER_PAGE) await readBatch(list);
   return isCurrent() && entityPage(list, first);

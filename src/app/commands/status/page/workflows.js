@@ -8,7 +8,7 @@ const WORKFLOW_STATUSES = [...Object.keys(OPEN_TONES), "finished", "failed", ...
 const STATUS_MEANINGS = {open: "Not finished, including those that are stuck or retrying",
   stuck: "Open, with parked work", retrying: "Open, with a task whose latest attempt has failed"};
 const COUNT_PAUSE_MS_MIN = 2000;
-const COUNT_PAUSE_FACTOR = 20; // The pause after a count is so many times as long as the count.
+const COUNT_PAUSE_FACTOR = 20; // The pause after a count is this many times as long as the count.
 const openCounts = new Map(); // by application: the server's latest survey of its open workflows
 
 const statusLabel = (status) => status.replace("_", " ");
