@@ -45,8 +45,10 @@ std::variant<Visit, std::string> filter_of(const std::string& subject) {
   const auto parsed = entities::parse_call(subject + "/method");
   const auto* call = std::get_if<entities::Call>(&parsed);
   if (!call || call->entity.type.empty() || call->method != "method")
-    return fmt::format("`{}` is not TYPE/KEY; in a key, write %2F for a slash and %20 for a space",
-                       base::shown(subject));
+    return fmt::format(
+        "`{}` is not TYPE/KEY; in a key, write %2F for a slash, %20 for a space and %25 for a "
+        "percent sign",
+        base::shown(subject));
   return Visit{.partition = entities::partition_of(call->entity.key),
                .type = call->entity.type,
                .key = call->entity.key};

@@ -58,8 +58,9 @@ std::variant<WorkflowSelection, std::string> workflow_selection_of(const Operato
   while (!words.empty()) {
     const auto [word, rest] = base::halves_of(words, ',');
     if (!selection.add_status(word))
-      return fmt::format("unknown status `{}`; expected open, finished, failed, {}",
-                         base::shown(word), fmt::join(kWorkflowOutcomeNames, ", "));
+      return fmt::format(
+          "unknown status `{}`; expected open (which includes stuck), finished, failed, {}",
+          base::shown(word), fmt::join(kWorkflowOutcomeNames, ", "));
     words = rest;
   }
   if (selection.has_open && (has_period || options.limit))

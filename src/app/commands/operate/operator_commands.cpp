@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <unistd.h>
 
 #include "app/commands/operate/apply_command.hpp"
 #include "app/commands/operate/backup_command.hpp"
@@ -152,7 +153,11 @@ std::variant<OperatorOptions, std::string> operator_options_of(const CLI::App& c
                                                                OperatorOptions options,
                                                                const AgentKinds& kinds) {
   if (options.complete)
-    if (const base::Error error = options.complete(command, options)) return error.text();
+    if (const base::Error error = options.complete(command, options))
+      return ::access(options.file.c_str(), F_OK) == 0
+                 ? error.text()
+                 : fmt::format("FILE comes first, but `{}` does not exist",
+                               base::shown(options.file));
   if (options.offline && !options.dry_run) return "--offline needs --dry-run";
   if (options.abort && options.rebalance) return "--abort and --rebalance are mutually exclusive";
   if (options.abort && options.dry_run) return "--abort and --dry-run are mutually exclusive";

@@ -93,6 +93,9 @@ def test_a_missing_argument_is_called_by_its_name(service):
             "entities east shwo": "unknown action `shwo` (did you mean show?)",
             "entities east shwo Order/1": "unknown action `shwo`"}.items():
         assert error in run(line, 2).stderr, line
+    for line in "entities workflows", "entities show Order/1", "call Account/alice/balance":
+        result = service.run(*line.split())
+        assert result.returncode == 2 and "FILE comes first" in result.stderr, result
     assert run("call kv ''").stdout
     assert "no application" in configure(service, kv="store")("entities keys", 2).stderr
 

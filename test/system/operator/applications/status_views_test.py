@@ -54,6 +54,8 @@ class Order(ovid.Workflow):
             except ovid.GaveUp:
                 raise ovid.Refused("not shipped: " + text)
         await self.receive(self.approve, timeout=3600)
+        if fate == "signal":
+            raise IndexError(text)  # signal
 
     @ovid.signal
     def approve(self) -> None:
@@ -194,6 +196,19 @@ def test_the_page_leads_to_the_line_of_an_exception(service, page, tool):
     follow(page, "found", "Order/1")
     shows(page, "found", "Order/1 · ✕ stuck")
     assert f"{file}:{line_of('crash', source)}" in first_lines(page)[1]
+
+
+def test_a_search_for_failures_shows_an_exception_that_has_failed_a_signal(service, page):
+    start(service)
+    call(service, "Order", "1", "place", fate="signal", text="oops")
+    wait_until(lambda: "approve" in service.check("entities", service.file, "workflows"), "the wait")
+    assert service.run("call", service.file, "Order/1/approve").returncode == 1
+    page.visit(address := serve(service))
+    error = f"IndexError: oops (orders.py:{line_of('signal')})"
+    shows(page, "methods", error)
+    page.visit(view(address, "workflows", type="Order", status="failed"))
+    shows(page, "found", error)
+    assert "Order.approve" in page.text("found")
 
 
 def test_each_view_has_an_address(service, page):

@@ -27,6 +27,12 @@ function breakdownOf({calls}, outcomes) {
     .map((name) => `${formatCount(calls[name])} ${name.replace("_", " ")}`).join(", ") || null;
 }
 
+// A box reports no key with an error, because observers read its reports.
+function latestFailure({error, error_seconds_ago: age}) {
+  return [html("span", {class: "muted"}, `Latest failure, ${formatSeconds(age)} ago: `), html("code", {class: "bad"}, error),
+    html("span", {class: "muted"}, " · That call changed nothing, so its client must repeat it. The log has its key.")];
+}
+
 function methodRows(method, showsAgent) {
   const {recent} = method;
   const cell = (kind, value, title = null) => html("td", {class: `number ${kind}`, title}, value);
@@ -45,9 +51,7 @@ function methodRows(method, showsAgent) {
       cell("minor", formatCount(callsWith(method, outcomes)), breakdownOf(method, outcomes))),
     cell("minor", formatLatency(method.median_ms)), cell("minor", formatLatency(method.p99_ms))),
   method.error !== null && html("tr", {"data-key": `${key} error`, class: "latest-error"},
-    html("td", {colspan: 10},
-      html("span", {class: "muted"}, `Latest failure, ${formatSeconds(method.error_seconds_ago)} ago: `),
-      html("code", {class: method.state === "failing" && "bad"}, method.error)))];
+    html("td", {colspan: 10}, latestFailure(method)))];
 }
 
 function gatewayLine({gateway, replies}) {

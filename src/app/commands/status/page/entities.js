@@ -93,7 +93,7 @@ async function readWork({action, agent, until}) {
 // `failure` has the members of the parked work or the task that has failed, if there is one.
 function leadingError(failure, subject) {
   const {error, entity, cause, task, method, failures, since} = failure;
-  const origin = entity && [task ? "The task " : "The event ", html("code", {}, task || method),
+  const origin = entity && [task ? "The task " : "The step for ", html("code", {}, task || method),
     `${entity.type}/${entity.key}` !== subject && [" of ", entityLink(entity)]];
   const fate = () => {
     if (!cause) return ` has failed ${counted(failures, "time")}. Ovid keeps trying it.`;

@@ -58,12 +58,21 @@ function openFailures(survey, {agent, type}) {
   });
 }
 
+// An exception in the step of a start or a signal fails that call, and leaves no trace in the workflow.
+function failedCalls({agent, type}) {
+  const isSelected = (each) => each.agent === agent && each.error !== null && (!type || each.method.startsWith(`${type}.`));
+  const failed = shown.view.methods.filter(isSelected).slice(0, LISTED_ITEMS_MAX);
+  return failed.length > 0 && [html("h3", {}, "Failed calls"),
+    html("ul", {}, failed.map((each) => html("li", {}, html("div", {}, each.method), latestFailure(each))))];
+}
+
 async function readWorkflows(place) {
   const {agent, type: subject, status} = place;
-  if (status in OPEN_TONES) return openList(await askAbout("open", {agent, subject, status}), place);
+  const calls = ["stuck", "failed"].includes(status) && failedCalls(place);
+  if (status in OPEN_TONES) return [openList(await askAbout("open", {agent, subject, status}), place), calls];
   const [reply, survey] = await Promise.all([askAbout("workflows", {agent, subject, status}),
     status !== "completed" && askAbout("open", {agent, subject, status: "stuck"})]);
-  return [survey && openFailures(survey, place), finishedList(reply, place)];
+  return [survey && openFailures(survey, place), finishedList(reply, place), calls];
 }
 
 // The counts of ends have no customer's data, so an observer sees them too.
