@@ -1,7 +1,7 @@
 import * as ovid from "ovid-agents";
 
 import { Account } from "./entities.mjs";
-import { Invoice } from "./invoice.mjs";
+import { Invoice } from "./invoice-workflow.mjs";
 
 /** @param {number[]} numbers */
 const sum = (numbers) => numbers.reduce((a, b) => a + b, 0);

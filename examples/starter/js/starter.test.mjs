@@ -5,7 +5,7 @@ import test from "node:test";
 import { Sandbox } from "ovid-agents";
 
 import { Account } from "./entities.mjs";
-import { Invoice } from "./invoice.mjs";
+import { Invoice } from "./invoice-workflow.mjs";
 import "./starter.mjs"; // A sandbox takes the code version and the tasks' names from `ovid.serve`.
 
 const service = `${import.meta.dirname}/starter.toml`;

@@ -5,7 +5,7 @@ import test from "node:test";
 import { Sandbox } from "ovid-agents";
 
 import { Account } from "./entities.js";
-import { Invoice } from "./invoice.js";
+import { Invoice } from "./invoice-workflow.js";
 import "./starter.js"; // A sandbox takes the code version and the tasks' names from `ovid.serve`.
 
 const service = `${import.meta.dirname}/../starter.toml`;

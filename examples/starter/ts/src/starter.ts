@@ -1,7 +1,7 @@
 import * as ovid from "ovid-agents";
 
 import { Account } from "./entities.js";
-import { Invoice } from "./invoice.js";
+import { Invoice } from "./invoice-workflow.js";
 
 const sum = (numbers: number[]) => numbers.reduce((a, b) => a + b, 0);
 

@@ -27,7 +27,8 @@ constexpr std::string_view kReservedTargets =
 /// The project's directories, and what Go rejects in the path of a module.
 constexpr std::string_view kReservedInGo = " aux con entities nul ovid prn third_party vendor ";
 /// The project's other modules, the library, and a file that `node --test` would run.
-constexpr std::string_view kReservedInJavaScript = " entities invoice ovid ovid-agents test ";
+constexpr std::string_view kReservedInJavaScript =
+    " entities invoice-workflow ovid ovid-agents test ";
 
 constexpr std::string_view kIgnoredInPython = "__pycache__/\n.pytest_cache/\n.venv/\n";
 
@@ -92,7 +93,7 @@ ProjectTemplate template_for(const NewOptions& options) {
             .page = "javascript.md",
             .files =
                 "| `entities.mjs` | the entity |\n"
-                "| `invoice.mjs` | the workflow |\n"
+                "| `invoice-workflow.mjs` | the workflow |\n"
                 "| `starter.mjs` | the program, a check, and a story of calls for the tests |\n"
                 "| `starter.test.mjs` | the tests |\n"};
   if (options.ts)
@@ -105,7 +106,7 @@ ProjectTemplate template_for(const NewOptions& options) {
             .page = "javascript.md",
             .files =
                 "| `src/entities.ts` | the entity |\n"
-                "| `src/invoice.ts` | the workflow |\n"
+                "| `src/invoice-workflow.ts` | the workflow |\n"
                 "| `src/starter.ts` | the program, a check, and a story of calls for the tests |\n"
                 "| `src/starter.test.ts` | the tests |\n"};
   return {.directory = "starter/",

@@ -51,15 +51,16 @@ class Projects(ProjectCase):
         for name in "app-", "_app", "1app", "App", "my app", "my.app", "a" * 33, "a\nb":
             self.assertRegex(self.ovid("new", name, status=2), 'invalid name ".*"; expected .*hyph')
         for arguments in (["pydoc-data"], ["app-test", "--js"], ["test-app", "--js"],
-                          ["invoice", "--js"], ["invoice", "--ts"], ["ovid-agents", "--ts"],
+                          ["invoice-workflow", "--js"], ["ovid-agents", "--ts"],
                           ["meson-app", "--cpp"], ["scan-build", "--cpp"]):
             self.assertIn("is reserved", self.ovid("new", *arguments, status=2))
             self.assertFalse((self.directory / arguments[0]).exists())
+        self.ovid("new", "invoice", "--js")
 
     def test_a_readme_is_neither_overwritten_nor_restored(self):
         self.new("--js")
         self.write("app/README.md", "mine")
-        (self.directory / "app/invoice.mjs").unlink()
+        (self.directory / "app/invoice-workflow.mjs").unlink()
         before = self.files("app")
         self.ovid("new", "--update", "app")
         self.assertIn("already exists", self.ovid("new", "app", "--js", status=1))
