@@ -85,7 +85,8 @@ class Commands(unittest.TestCase):
     def test_the_examples_of_the_readme_run_outside_a_checkout(self):
         directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         readme = (ROOT / "README.md").read_text(encoding="utf-8")
-        sessions = re.findall(r"(?s)```console\n(.*?)```", section(readme, "Find bugs in a protocol"))
+        example = section(readme, "Find bugs in a protocol")
+        sessions = re.findall(r"(?s)```console\n(.*?)```", example)
         with Shell("bash", directory) as shell:
             shell.run("ovid examples")
             self.assertIn("two leaders", shell.follow("".join(sessions).replace("build/", "")))

@@ -201,7 +201,7 @@ def test_the_page_leads_to_the_line_of_an_exception(service, page, tool):
 def test_a_search_for_failures_shows_an_exception_that_has_failed_a_signal(service, page):
     start(service)
     call(service, "Order", "1", "place", fate="signal", text="oops")
-    wait_until(lambda: "approve" in service.check("entities", service.file, "workflows"), "the wait")
+    wait_until(lambda: "approve" in service.check("entities", service.file, "workflows"), "a wait")
     assert service.run("call", service.file, "Order/1/approve").returncode == 1
     page.visit(address := serve(service))
     error = f"IndexError: oops (orders.py:{line_of('signal')})"
