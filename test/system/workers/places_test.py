@@ -116,7 +116,7 @@ def test_a_service_shows_the_line(service):
     ("sim", "runtime"), ("sim", "false")])
 def test_a_report_shows_the_line_of_a_check(service, command, cause):
     if cause not in (*service.causes, "false"):
-        pytest.skip("each exception of Python has a traceback")
+        cause = "runtime"  # Python can raise no value without a traceback.
     service.configure(service.settings() | {"environment": {"CAUSE": cause}}, "check.toml")
     options = "--seeds 1..1 --seconds 4 --faults none" if command == "sim" else "--exhaustive"
     report = json.loads(service.run(command, "check.toml", "--json", *options.split()).stdout)

@@ -1,5 +1,6 @@
 """Purges on a small disk that several boxes and another program share."""
 import contextlib
+import os
 import shutil
 import signal
 import subprocess
@@ -58,6 +59,7 @@ class SmallDisk(Service):
             while self.log_bytes() < before + 16 * MIB and purge.poll() is None:
                 pass
             self.processes["a"].send_signal(signal.SIGSTOP)
+            os.waitpid(self.processes["a"].pid, os.WUNTRACED)  # A write may still be under way.
             if oldest.exists() and self.log_bytes() < before + DATA_BYTES // 2:
                 return purge
             self.processes["a"].send_signal(signal.SIGCONT)
