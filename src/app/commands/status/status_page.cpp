@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <deque>
 #include <filesystem>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <set>
@@ -31,6 +32,7 @@
 #include "platform/web/page_server.hpp"
 #include "platform/zeromq/now.hpp"
 #include "runtime/operator/applications.hpp"
+#include "runtime/operator/capacities.hpp"
 
 namespace ovid::app {
 namespace {
@@ -91,6 +93,32 @@ std::map<std::string, std::set<std::string>> entity_types(const Survey& survey) 
   return types;
 }
 
+/// Returns, by the text of a finding, its `agent` and the `actions` that may list its cause.
+/// A warning has no identity, so this reviews each application alone to learn which are its own.
+std::map<std::string, StatusJson> lists_of_findings(const Survey& survey, base::Duration unix_now) {
+  std::map<std::string, StatusJson> lists;
+  for (const auto& [agent, spec] : survey.layout.spec.agents) {
+    if (!is_application(survey.layout, agent)) continue;
+    cluster::Layout alone = survey.layout;
+    std::erase_if(alone.groups, [&](const auto& each) { return each.second.agent != agent; });
+    const auto add = [&](const std::string& text, const std::vector<std::string>& actions) {
+      lists[text] = {{"agent", agent}, {"actions", actions}};
+    };
+    Problems found;
+    rpc::Errors delays;
+    rpc::Errors shortages;
+    review_applications({alone, survey.reports}, unix_now, found, delays);
+    review_capacities({alone, survey.reports}, found, shortages);
+    for (const Problem& each : found) {
+      if (each.id.kind == ProblemKind::Parked) add(each.text, {"parked"});
+      if (each.id.kind == ProblemKind::Capacity) shortages.push_back(each.text);
+    }
+    for (const std::string& each : delays) add(each, {"tasks", "timers"});
+    for (const std::string& each : shortages) add(each, {"parked", "tasks", "sends"});
+  }
+  return lists;
+}
+
 /// Surveys the grid on one thread, and keeps the results for the threads of the server.
 class StatusMonitor {
  public:
@@ -148,6 +176,7 @@ class StatusMonitor {
   /// Returns the JSON of `ovid status`, with what only the page shows.
   StatusJson view_of(const Survey& survey) {
     StatusReport report = status_report(*grid_, survey, options_);
+    auto lists = lists_of_findings(survey, report.unix_time);
     StatusJson findings = StatusJson::array();
     const auto add = [&](const char* kind, const std::string& text) {
       const auto shown = [&](const std::string& line) {
@@ -156,7 +185,7 @@ class StatusMonitor {
       findings.push_back({{"kind", kind},
                           {"text", shown(text)},
                           {"remedy", shown(report.remedies[text])},
-                          {"lists", report.lists[text]}});
+                          {"lists", lists[text]}});
     };
     for (const StatusJson& each : report.json["problems"]) add("problem", each.get<std::string>());
     for (const StatusJson& each : report.json["warnings"]) add("warning", each.get<std::string>());

@@ -40,7 +40,6 @@ struct StatusProblems {
   std::string service;
   Problems all{};
   Remedies remedies{};  // of findings that need not be in `all`
-  std::map<std::string, StatusJson> lists{};
 
   void add(ProblemId id, const std::string& text, const std::string& remedy = "") {
     all.push_back({std::move(id), text, remedy});
@@ -322,30 +321,8 @@ void review_disks(const Survey& survey, StatusProblems& problems, rpc::Errors& w
   }
 }
 
-/// A warning has no identity, so this reviews each application alone to learn which are its own.
-void find_lists(const Survey& survey, base::Duration unix_now, StatusProblems& problems) {
-  for (const auto& [agent, spec] : survey.layout.spec.agents) {
-    if (!is_application(survey.layout, agent)) continue;
-    cluster::Layout alone = survey.layout;
-    std::erase_if(alone.groups, [&](const auto& each) { return each.second.agent != agent; });
-    const auto add = [&](const std::string& text, const std::vector<std::string>& actions) {
-      problems.lists[text] = {{"agent", agent}, {"actions", actions}};
-    };
-    Problems found;
-    rpc::Errors delays;
-    rpc::Errors shortages;
-    review_applications({alone, survey.reports}, unix_now, found, delays);
-    review_capacities({alone, survey.reports}, found, shortages);
-    for (const Problem& each : found) {
-      if (each.id.kind == ProblemKind::Parked) add(each.text, {"parked"});
-      if (each.id.kind == ProblemKind::Capacity) shortages.push_back(each.text);
-    }
-    for (const std::string& each : delays) add(each, {"tasks", "timers"});
-    for (const std::string& each : shortages) add(each, {"parked", "tasks", "sends"});
-  }
-}
-
-StatusJson grid_status(const GridClient& grid, const Survey& survey, StatusProblems& problems) {
+StatusJson grid_status(const GridClient& grid, const Survey& survey, base::Duration unix_now,
+                       StatusProblems& problems) {
   const cluster::Layout& layout = survey.layout;
   const bool founded = layout.grid != 0;
   if (!founded)
@@ -372,8 +349,6 @@ StatusJson grid_status(const GridClient& grid, const Survey& survey, StatusProbl
   for (const auto& [agent, spec] : layout.spec.agents)
     if (std::string pause = survey.health().agent_pause(agent); !pause.empty())
       problems.add({ProblemKind::Paused, {}, agent}, pause);
-  const base::Duration unix_now = wall_clock();
-  find_lists(survey, unix_now, problems);
   review_applications(survey.health(), unix_now, problems.all, warnings);
   review_capacities(survey.health(), problems.all, warnings);
   StatusJson groups = StatusJson::array();
@@ -420,9 +395,9 @@ StatusReport status_report(const GridClient& grid, const Survey& survey,
                            const OperatorOptions& options) {
   StatusProblems problems{options.file, grid.service().name};
   StatusReport report;
-  report.json = grid_status(grid, survey, problems);
+  report.unix_time = wall_clock();
+  report.json = grid_status(grid, survey, report.unix_time, problems);
   report.remedies = std::move(problems.remedies);
-  report.lists = std::move(problems.lists);
   for (const Problem& each : problems.all)
     if (!each.remedy.empty()) report.remedies[each.text] = each.remedy;
   report.problems = std::move(problems.all);

@@ -22,8 +22,7 @@ struct StatusReport {
   StatusJson json;  ///< of `ovid status --json`
   Remedies remedies;
   Problems problems;
-  /// By the text of a finding: its `agent`, and the `actions` that may list its cause.
-  std::map<std::string, StatusJson> lists;
+  base::Duration unix_time{};  ///< The time from which its warnings count ages.
 };
 StatusReport status_report(const GridClient& grid, const Survey& survey,
                            const OperatorOptions& options);
