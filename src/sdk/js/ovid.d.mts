@@ -911,7 +911,8 @@ interface StandsFor<T> {
 /**
  * Stands for the result of a story's call. Its properties and items are placeholders too. Pass it
  * as a key, within arguments, or in a template literal. It has no value while the story is listed,
- * so do not compare it. Ovid skips a call whose placeholder gets no value, as after a refusal.
+ * so do not compare it or compute with its text; Ovid runs the story several times to find that.
+ * Ovid skips a call whose placeholder gets no value, as after a refusal.
  */
 export type Placeholder<T> = StandsFor<T> & PartsOf<NonNullable<T>>;
 type PartsOf<T> = [T] extends [readonly (infer Item)[] | ReadonlySet<infer Item>]

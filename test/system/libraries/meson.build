@@ -1,6 +1,6 @@
 if python_package.length() > 0
   foreach name : ['libraries', 'clients', 'client_policy', 'clients_python', 'programs',
-      'exemptions']
+      'exemptions', 'placeholders']
     test('libraries' / name, package_python, args: [pytest[1], files(name + '_test.py')],
       env: package_env, depends: [python_package, ovid], timeout: 300, suite: regular_system,
       is_parallel: name != 'client_policy',

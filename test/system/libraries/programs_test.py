@@ -146,9 +146,10 @@ def ovid(project, command, case=""):
 
 
 def new_project(parent, language, files):
-    if not shutil.which(tool := "go" if language == "go" else "node"):
+    if (tool := {"go": "go", "js": "node"}.get(language)) and not shutil.which(tool):
         pytest.skip(f"{tool} is not installed")
-    subprocess.run([support.OVID, "new", "bank", f"--{language}"], cwd=parent, check=True)
+    options = [f"--{language}"] if tool else []
+    subprocess.run([support.OVID, "new", "bank", *options], cwd=parent, check=True)
     for name, text in files.items():
         (parent / "bank" / name).parent.mkdir(exist_ok=True)
         (parent / "bank" / name).write_text(text)
@@ -192,7 +193,7 @@ def test_placeholders_get_their_values(project, command):
 
 @pytest.mark.parametrize("case, in_go, in_js", [
     ("sum", "cannot compare it or compute", "Till.open().id has no value yet"),
-    ("part", "other calls each time", "other calls each time"),
+    ("part", "changes call 3 (Till.Note)", "changes call 3 (Till.open)"),
     ("both", "both a Story and a Workload", "both a story and a workload"),
     ("typo", 'has no "idd"', "has no property idd"),
     ("list", "[]string, not string", "neither a string nor a number"),

@@ -1,6 +1,7 @@
 package ovid
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
@@ -14,10 +15,28 @@ type StoryCaller struct {
 	story  *story
 }
 
+// A story is one run of App.Story. The placeholders with the label probed have a sample as their
+// value.
 type story struct {
 	round
 	placeholders []placeholder
+	origins      []string // the method and the line of each call
+	nonce        int64    // the random part of the markers
+	probed       string
+	sample       sample
+	numbers      map[int]string // the start of the samples, by call
+	replacements []string       // each probed marker, followed by its sample
 }
+
+// A sample is a first number, its step from call to call, and the ends of a string and of a float.
+type sample struct {
+	first, step    int
+	text, fraction string
+}
+
+// The text has nothing that JSON escapes or that a format interprets.
+var storySamples = []sample{{7, 1, "", ""}, {987654, -1, "", ""},
+	{987654, -1, "Ab-cd_ef.gh:ij/kl mn@op+qr,st=uv#wx|yz", ".125"}}
 
 // A placeholder tells Ovid to replace a marker in later calls with a part of a call's result.
 type placeholder struct {
@@ -29,7 +48,6 @@ type placeholder struct {
 }
 
 // Markers have 15 digits, so a float64 holds them exactly, and none contains another.
-// They are random but ascend, so the sorted keys of a map have one order in every listing.
 const (
 	markerMin  = 738_000_000_000_000
 	markerStep = 1_000_000_000
@@ -43,6 +61,7 @@ func (c *StoryCaller) WithIdempotencyKey(key string) *StoryCaller {
 func (c *StoryCaller) call(method any, key string, args any) *handle {
 	c.caller.call(method, key, args)
 	h := c.story.program.handlerOf(method)
+	c.story.origins = append(c.story.origins, fmt.Sprintf("(%s) (%s)", h.label, traceback().place()))
 	listed := &handle{story: c.story, position: len(c.story.calls) - 1, label: h.label}
 	if h != h.owner.function { // The start of a workflow replies before it has a result.
 		listed.result = h.result
@@ -58,8 +77,9 @@ func (c *StoryCaller) call(method any, key string, args any) *handle {
 //	ovid.Call(c, (*Sale).Refund, "sale-"+id, RefundArgs{ovid.Placeholder[int](order, "Cents")})
 //
 // The value is only a marker, which Ovid replaces in keys and arguments, also within a longer
-// string. Do not compare it or compute with it. Ovid skips a call whose placeholder has no value,
-// as after a refusal. A path that does not fit the result's type is an error.
+// string. Do not compare it or compute with it; Ovid runs the story several times to find that.
+// Ovid skips a call whose placeholder has no value, as after a refusal. A path that does not fit
+// the result's type is an error.
 func Placeholder[T ~string | ~int | ~int64 | ~uint | ~uint64 | ~float64](call AnyStarted,
 	path ...any) (value T) {
 	h := call.awaitable()
@@ -82,17 +102,37 @@ func Placeholder[T ~string | ~int | ~int64 | ~uint | ~uint64 | ~float64](call An
 	if !part.fitsPlaceholder(target) {
 		panic(fmt.Sprintf("%s has the type %v, not %T", made.label, part.Type, value))
 	}
-	number := markerMin + int64(len(h.story.placeholders))*markerStep +
-		h.story.program.random.Int63n(markerStep)
-	made.Marker = strconv.FormatInt(number, 10)
+	s := h.story
+	made.Marker = strconv.FormatInt(markerMin+int64(len(s.placeholders))*markerStep+s.nonce, 10)
 	if target.Kind() == reflect.String {
-		made.Marker = "x" + made.Marker + "X" // A change of case destroys it, which is noticed.
-		target.SetString(made.Marker)
+		made.Marker = "x" + made.Marker + "X" // It must not pass for a number.
+	}
+	s.placeholders = append(s.placeholders, made)
+	text := made.Marker
+	if made.label == s.probed {
+		text = s.sampleFor(made.Call, part, target)
+		s.replacements = append(s.replacements, made.Marker, text)
+	}
+	if target.Kind() == reflect.String {
+		target.SetString(text)
 	} else {
+		number, _ := strconv.ParseFloat(text, 64)
 		target.Set(reflect.ValueOf(number).Convert(target.Type()))
 	}
-	h.story.placeholders = append(h.story.placeholders, made)
 	return value
+}
+
+func (s *story) sampleFor(call int, part *codec, target reflect.Value) string {
+	if s.numbers[call] == "" {
+		s.numbers[call] = strconv.Itoa(s.sample.first + s.sample.step*len(s.numbers))
+	}
+	switch v := reflect.Zero(part.Type); {
+	case v.CanInt() || v.CanUint() || target.CanInt() || target.CanUint():
+		return s.numbers[call]
+	case target.CanFloat():
+		return s.numbers[call] + s.sample.fraction
+	}
+	return s.numbers[call] + s.sample.text
 }
 
 func (c *codec) pointee() *codec {
@@ -129,25 +169,65 @@ func (c *codec) fitsPlaceholder(target reflect.Value) bool {
 		v.Kind() == reflect.String && isText
 }
 
-// listStory answers the request for the story's calls. It lists them twice, with different markers,
-// because a value that was computed from a marker then differs.
+func (s *story) list() { s.program.Story(&StoryCaller{&Caller{round: &s.round}, s}) }
+
+// change runs the story again, and names the first call that differs from this run's call with the
+// samples in place of their markers. It is empty if there is none.
+func (s *story) change(probed string, with sample) string {
+	probe := &story{round: round{program: s.program}, nonce: s.nonce, probed: probed, sample: with,
+		numbers: map[int]string{}}
+	hasEnded := false
+	func() {
+		defer func() { _ = recover() }() // A validation may reject the sample.
+		probe.list()
+		hasEnded = true
+	}()
+	filled, unchanged := strings.NewReplacer(probe.replacements...), strings.NewReplacer()
+	for i, origin := range s.origins {
+		if i == len(probe.calls) && !hasEnded {
+			break
+		} else if i == len(probe.calls) ||
+			!reflect.DeepEqual(partsOf(s.calls[i], filled), partsOf(probe.calls[i], unchanged)) {
+			return fmt.Sprintf("call %d %s", i+1, origin)
+		}
+	}
+	if count := len(s.calls); count < len(probe.calls) {
+		return fmt.Sprintf("call %d %s", count+1, probe.origins[count])
+	}
+	return ""
+}
+
+// partsOf parses the arguments, because the order of a map's keys depends on their text.
+func partsOf(call item, markers *strings.Replacer) []any {
+	var arguments any
+	decoder := json.NewDecoder(strings.NewReader(markers.Replace(call.Arguments)))
+	decoder.UseNumber()
+	_ = decoder.Decode(&arguments)
+	return []any{call.EntityType, call.Method, markers.Replace(call.EntityKey),
+		markers.Replace(call.IdempotencyKey), arguments}
+}
+
+// listStory answers the request for the story's calls.
 func (p *program) listStory(rep *reply) error {
 	const rule = "a story can pass a placeholder on, but cannot compare it or compute with it"
-	var texts [2]string
-	for i := range texts {
-		s := &story{round: round{program: p}}
-		p.Story(&StoryCaller{&Caller{round: &s.round}, s})
-		texts[i] = fmt.Sprint(s.calls)
-		for _, each := range s.placeholders {
-			if !strings.Contains(texts[i], each.Marker) {
-				return fmt.Errorf("no call has the placeholder for %s; %s", each.label, rule)
+	s := &story{round: round{program: p}, nonce: p.random.Int63n(markerStep)}
+	s.list()
+	if call := s.change("", sample{}); call != "" {
+		return errors.New("it must be deterministic, but another run changes " + call)
+	}
+	text, isProbed := fmt.Sprint(s.calls), map[string]bool{}
+	for _, each := range s.placeholders {
+		for i := 0; i < len(storySamples) && !isProbed[each.label]; i++ {
+			if call := s.change(each.label, storySamples[i]); call != "" {
+				return fmt.Errorf("the placeholder for %s is used in a way that changes %s; %s",
+					each.label, call, rule)
 			}
-			texts[i] = strings.ReplaceAll(texts[i], each.Marker, each.label)
 		}
-		rep.Calls, rep.Placeholders = s.calls, s.placeholders
+		isProbed[each.label] = true
+		if !strings.Contains(text, each.Marker) {
+			return fmt.Errorf("no call has the placeholder for %s; %s", each.label, rule)
+		}
 	}
-	if texts[0] != texts[1] {
-		return errors.New("it lists other calls each time; it must be deterministic, and " + rule)
-	}
+	rep.Calls, rep.Placeholders = s.calls, s.placeholders
 	return nil
 }

@@ -39,7 +39,7 @@ import {
 import { installGuards, inThePast } from "./hazards.mjs";
 import { Hooks } from "./hooks.mjs";
 import { Fake, FakedAttempt } from "./outside.mjs";
-import { Placeholders } from "./placeholders.mjs";
+import { listStory } from "./placeholders.mjs";
 import { Attempt, services, Task } from "./task.mjs";
 import { locatedFailure, placeOfError } from "./tracebacks.mjs";
 import { encodeResult } from "./values.mjs";
@@ -531,13 +531,13 @@ export class Application {
     }
   }
 
-  /** Returns `caller.call`, which adds to `calls`. Only a story has `placeholders`. */
-  #callInto(calls, placeholders = undefined) {
-    const text = (key) => placeholders?.marked(key, true) ?? key;
+  /** Returns `caller.call`, which adds to `calls`. Only a story has a `listing`. */
+  #callInto(calls, listing = undefined) {
+    const text = (key) => listing?.marked(key, true) ?? key;
     const encoded = (method, args) => {
       // No schema can check a marker, so such arguments are checked when the call is made.
-      const marked = placeholders && method.encodeUnchecked(placeholders.marked(args));
-      return placeholders?.occurIn(marked) ? marked : method.encodeArgumentsOfClient(args);
+      const marked = listing && method.encodeUnchecked(listing.marked(args));
+      return listing?.mayOccurIn(marked) ? marked : method.encodeArgumentsOfClient(args);
     };
     return (Class, key, { idempotencyKey: given, ...others } = {}) =>
       typeOf(Class).stub((method, args) => {
@@ -552,22 +552,14 @@ export class Application {
           ...this.#message({ method, key: checkKey(text(key)), args: encoded(method, args) }),
           idempotency_key: idempotencyKey,
         });
-        return placeholders?.resultOf(calls.length - 1, method);
+        return listing?.resultOf(method);
       });
   }
 
-  /** Lists the calls twice, because a value that was computed from a marker then differs. */
   #listStory() {
-    const list = () => {
-      const calls = [];
-      const placeholders = new Placeholders();
-      synchronous("the story", this.story({ call: this.#callInto(calls, placeholders) }));
-      const text = placeholders.normalized(JSON.stringify(calls));
-      return { calls, placeholders: placeholders.described, text };
-    };
-    const { text, ...reply } = list();
-    if (list().text === text) return reply;
-    fail("it lists other calls each time; it must be deterministic, and not edit a placeholder");
+    return listStory((listing) =>
+      synchronous("the story", this.story({ call: this.#callInto(listing.calls, listing) })),
+    );
   }
 
   #nextCalls({ caller, round, choices: given = [] }) {

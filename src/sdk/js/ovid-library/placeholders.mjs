@@ -1,9 +1,35 @@
 // The placeholders of a story. Each becomes a random marker in the listed calls, which Ovid replaces
-// with a part of an earlier call's result.
+// with a part of an earlier call's result. Further listings, with samples in place of the markers,
+// show whether the story only passes them on.
 
 import { randomBytes } from "node:crypto";
+import { inspect, isDeepStrictEqual } from "node:util";
 
-import { fail, isRecord, mapValues, own, pathThrough } from "./errors.mjs";
+import {
+  fail,
+  isRecord,
+  mapValues,
+  own,
+  pathThrough,
+  stackTrace,
+  unlessThrown,
+} from "./errors.mjs";
+import { placeIn } from "./sources.mjs";
+
+// A sample differs from call to call. None is an array index, which an object would list first.
+// None has a character that JSON escapes or that a replacement pattern interprets.
+const SAMPLES = [
+  (rank) => `q${rank || ""}`,
+  (rank) => `0${987654 - rank}`,
+  (rank, { type }) =>
+    `0${rank}${type === "integer" ? "" : "Ab-cd_ef.gh:ij/kl mn@op+qr,st=uv#wx|yz"}`,
+];
+const RULE = "a story can pass a placeholder on, but cannot compare it or compute with it";
+
+const labelOf = ({ method, path }) => `${method.label}()${pathThrough(path)}`;
+
+/** Parses the arguments, because the order of an object's keys depends on their text. */
+const parsed = (call) => call && { ...call, arguments: JSON.parse(call.arguments) };
 
 /** Returns the only alternative of a JSON Schema that is not null, or else the schema. */
 function withoutNull(schema) {
@@ -19,13 +45,40 @@ function memberOf({ type, items, properties = {}, additionalProperties = {} }, n
   return [isIndex ? Number(name) : name, typeof type !== "string" && {}];
 }
 
-export class Placeholders {
-  described = []; // The `placeholders` of the reply.
-  #prefix = `x${randomBytes(10).toString("hex")}`; // All markers begin with this.
-  #parts = new WeakMap(); // The `call`, `method`, `path` and `schema` of each proxy.
+/** Returns the reply to `story`. `list` runs the story, and adds its calls to a Listing. */
+export function listStory(list) {
+  const listing = new Listing(`x${randomBytes(10).toString("hex")}`);
+  list(listing);
+  const changed = listing.change(list);
+  if (changed) fail(`it must be deterministic, but another run changes ${changed}`);
+  for (const label of listing.texts.keys()) {
+    for (const sample of SAMPLES) {
+      const call = listing.change(list, label, sample);
+      if (call) fail(`the placeholder ${label} is used in a way that changes ${call}; ${RULE}`);
+    }
+  }
+  return { calls: listing.calls, placeholders: listing.described };
+}
 
-  /** Returns the placeholder for the result of the call with this index. */
-  resultOf(call, method) {
+/** One run of a story. The placeholders with the label `probed` have a sample as their text. */
+class Listing {
+  calls = [];
+  described = []; // The `placeholders` of the reply.
+  texts = new Map(); // By label, the `marker` and `call` of each placeholder in a text.
+  #origins = []; // The `method` and `stack` of each call.
+  #samples = new Map(); // The samples by call.
+  #parts = new WeakMap(); // The `call`, `method`, `path` and `schema` of each proxy.
+  #prefix; // The start of all markers.
+  #probed;
+  #sample;
+
+  constructor(prefix, probed = undefined, sample = undefined) {
+    [this.#prefix, this.#probed, this.#sample] = [prefix, probed, sample];
+  }
+
+  /** Returns the placeholder for the result of the latest call. */
+  resultOf(method) {
+    const call = this.#origins.push({ method, stack: stackTrace() }) - 1;
     const schema = method.startsWorkflow ? { type: "null" } : (method.describedResult ?? {});
     return this.#proxy({ call, method, path: [], schema: withoutNull(schema) });
   }
@@ -42,13 +95,40 @@ export class Placeholders {
     return isRecord(value) ? mapValues(value, inner) : value;
   }
 
-  occurIn(text) {
-    return text.includes(this.#prefix);
+  /** A sample cannot be told from other text. */
+  mayOccurIn(text) {
+    return this.#samples.size > 0 || text.includes(this.#prefix);
   }
 
-  /** Returns a text without the random parts of its intact markers. */
-  normalized(text) {
-    return text.replace(new RegExp(`${this.#prefix}(?=\\d+X)`, "g"), "");
+  /**
+   * Runs the story again, and names the first call that differs from this run's call with the
+   * samples in place of their markers, if any.
+   */
+  change(list, probed = undefined, sample = undefined) {
+    const probe = new Listing(this.#prefix, probed, sample);
+    // A validation may reject the sample.
+    const hasEnded = unlessThrown(() => (list(probe), true));
+    let text = JSON.stringify(this.calls);
+    for (const { marker, call } of this.texts.get(probed) ?? []) {
+      text = text.replaceAll(marker, probe.#samples.get(call) ?? marker);
+    }
+    const [expected, found] = [JSON.parse(text), JSON.parse(JSON.stringify(probe.calls))];
+    const at = (hasEnded && expected.length > found.length ? expected : found).findIndex(
+      (_, each) => !isDeepStrictEqual(parsed(expected[each]), parsed(found[each])),
+    );
+    if (at < 0) return undefined;
+    const { method, stack } = this.#origins[at] ?? probe.#origins[at];
+    return `call ${at + 1} (${method.label})${placeIn(stack)}`;
+  }
+
+  /** Notes that the story has taken a placeholder's text. Undefined unless that is probed. */
+  #sampleFor(part) {
+    const label = labelOf(part);
+    if (!this.texts.has(label)) this.texts.set(label, []);
+    if (label !== this.#probed) return undefined;
+    const text = this.#sample(this.#samples.size, part.schema);
+    if (!this.#samples.has(part.call)) this.#samples.set(part.call, text);
+    return this.#samples.get(part.call);
   }
 
   #marker(part, asText) {
@@ -59,11 +139,14 @@ export class Placeholders {
     }
     const marker = `${this.#prefix}${this.described.length}X`;
     this.described.push({ marker, call, path, as_text: asText });
-    return marker;
+    if (!asText) return marker;
+    const sample = this.#sampleFor(part);
+    this.texts.get(labelOf(part)).push({ marker, call });
+    return sample ?? marker;
   }
 
-  #refuse({ method, path }, problem) {
-    fail(`the placeholder ${method.label}()${pathThrough(path)} ${problem}`);
+  #refuse(part, problem) {
+    fail(`the placeholder ${labelOf(part)} ${problem}`);
   }
 
   #proxy(part) {
@@ -83,7 +166,8 @@ export class Placeholders {
       if (name === "at" && part.schema.type === "array") return (index) => member(String(index));
       return member(name);
     };
-    const proxy = new Proxy({}, { get, set: misuse, has: misuse, ownKeys: misuse });
+    const target = { [inspect.custom]: () => `<${labelOf(part)}${this.#sampleFor(part) ?? ""}>` };
+    const proxy = new Proxy(target, { get, set: misuse, has: misuse, ownKeys: misuse });
     this.#parts.set(proxy, part);
     return proxy;
   }

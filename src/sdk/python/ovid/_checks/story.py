@@ -1,7 +1,11 @@
 """Stories: fixed lists of calls, with placeholders for the results of earlier ones."""
+import contextlib
 import contextvars
 import copy
 import dataclasses
+import os
+import random
+import sys
 import typing
 import uuid
 from collections.abc import Callable
@@ -9,9 +13,9 @@ from types import NoneType
 from typing import Any, Concatenate, NoReturn, TypeVar, overload
 
 from .._applications.application import Application
-from .._clients.request import check_idempotency_key, refuse_options, request_of
+from .._clients.request import check_idempotency_key, parse_exactly, refuse_options, request_of
 from .._entities.entity import E, Entity
-from .._entities.entity_step import handler_of
+from .._entities.entity_step import Handler, handler_of
 from .._values.annotations import _fields, _has_fields, _parts, choices_of, is_model, resolve
 from .._values.conversion import _MAPS, Unresolved
 from .._workflows.workflow import Awaited, W
@@ -20,7 +24,11 @@ from .world import P, is_lazy
 R = TypeVar("R")
 _Entity = TypeVar("_Entity", bound=Entity)
 Selector = str | int
-_NONCE = uuid.uuid4().int  # No text of a user has it. Digits survive `upper` and quoting.
+_NONCE = uuid.uuid4().int  # No text of a user has it. Digits also pass for a number.
+# A sample is a first number, its step from call to call, and an end for all but integers. The end
+# has nothing that JSON escapes or that a format interprets.
+_SAMPLES = (7, 1, ""), (987654, -1, ""), (987654, -1, "Ab-cd_ef.gh:ij/kl mn@op+qr,st=uv#wx|yz")
+_CONFIRMATIONS = 32
 
 
 def _selected(hint: Any, selector: Selector) -> tuple[Selector, Any]:
@@ -49,12 +57,55 @@ def _selected(hint: Any, selector: Selector) -> tuple[Selector, Any]:
     raise LookupError
 
 
+class _Listing:
+    """One run of a story. The placeholders with the label `probed` have a sample as their text."""
+
+    def __init__(self, probed: str = "", sample: tuple[int, int, str] = _SAMPLES[0]) -> None:
+        self.probed, self.sample = probed, sample
+        self.calls: list[dict[str, Any]] = []
+        self.origins: list[tuple[Handler, str]] = []  # the method and the line of each call
+        self.placeholders: list[dict[str, Any]] = []
+        self.texts: dict[str, dict[str, int]] = {}  # by label, the call of each marker in a text
+        self.samples: dict[int, str] = {}  # by call
+
+    def sample_for(self, label: str, call: int, hint: Any) -> str:
+        """Notes that the story has taken a placeholder's text. Empty unless that is probed."""
+        self.texts.setdefault(label, {})
+        if label != self.probed:
+            return ""
+        first, step, end = self.sample
+        is_integer = all(each in (int, NoneType) for each in choices_of(resolve(hint)))
+        number = first + step * len(self.samples)
+        return self.samples.setdefault(call, f"{number}{'' if is_integer else end}")
+
+    def differences(self, position: int, probe: "_Listing") -> set[str]:
+        """Names the parts in which a probe's call differs, once samples replace the markers."""
+        if position >= min(len(self.calls), len(probe.calls)):
+            return {"method"}
+        expected, found = dict(self.calls[position]), probe.calls[position]
+        for marker, call in self.texts.get(probe.probed, {}).items():
+            for name, text in expected.items():
+                expected[name] = text.replace(marker, probe.samples.get(call, marker))
+        names = {name for name in expected if expected[name] != found[name]}
+        if "arguments" in names:
+            names.remove("arguments")
+            for name, form, _ in self.origins[position][0].signature.parameters:
+                with contextlib.suppress(Exception):
+                    one, other = (parse_exactly(each["arguments"]).get(name)
+                                  for each in (expected, found))
+                    # Reading orders a set, and repeats what the validators of a class have done.
+                    if one == other or form.read(one) == form.read(other):
+                        continue
+                names.add(f"argument {name}")
+        return names
+
+
 class _Placeholder(Unresolved):
     """Its attributes are private, so that they hide no field of a result."""
 
-    def __init__(self, used: list[dict[str, Any]], call: int, label: str, hint: Any,
+    def __init__(self, listing: _Listing, call: int, label: str, hint: Any,
                  path: tuple[Selector, ...] = ()) -> None:
-        self.__used, self.__call, self.__label = used, call, label
+        self.__listing, self.__call, self.__label = listing, call, label
         self.__hint, self.__path = hint, path
 
     def __getitem__(self, selector: Selector) -> "_Placeholder":
@@ -65,7 +116,7 @@ class _Placeholder(Unresolved):
         except LookupError:
             raise TypeError(f"{self.__label} has no field or item {selector!r} that a placeholder "
                             "can select") from None
-        return _Placeholder(self.__used, self.__call, f"{self.__label}[{selector!r}]", hint,
+        return _Placeholder(self.__listing, self.__call, f"{self.__label}[{selector!r}]", hint,
                             (*self.__path, position))
 
     def __getattr__(self, name: str) -> "_Placeholder":
@@ -76,13 +127,18 @@ class _Placeholder(Unresolved):
     def _marker(self, as_text: bool = False) -> str:
         if self.__hint is NoneType:
             raise TypeError(f"{self.__label} is always None in a story; use a query's result")
-        marker = f"{_NONCE}{len(self.__used):06}"
-        self.__used.append({"marker": marker, "call": self.__call, "path": self.__path,
-                            "as_text": as_text})
+        marker = f"{_NONCE}{len(self.__listing.placeholders):06}"
+        self.__listing.placeholders.append({"marker": marker, "call": self.__call,
+                                            "path": self.__path, "as_text": as_text})
         return marker
 
+    def __sample(self) -> str:
+        return self.__listing.sample_for(self.__label, self.__call, self.__hint)
+
     def __str__(self) -> str:
-        return self._marker(as_text=True)
+        marker, sample = self._marker(as_text=True), self.__sample()
+        self.__listing.texts[self.__label][marker] = self.__call
+        return sample or marker
 
     def __format__(self, specification: str) -> str:
         return self.__refuse() if specification else str(self)
@@ -94,7 +150,7 @@ class _Placeholder(Unresolved):
         return f"{other}{self}" if isinstance(other, str) else self.__refuse()
 
     def __repr__(self) -> str:
-        return f"<{self.__label}>"
+        return f"<{self.__label}{self.__sample()}>"
 
     def __deepcopy__(self, memo: object) -> "_Placeholder":
         return self
@@ -117,8 +173,7 @@ class StoryCaller:
     """The one client of a `story`."""
 
     def __init__(self) -> None:
-        self._calls: list[dict[str, Any]] = []
-        self._placeholders: list[dict[str, Any]] = []
+        self._listing = _Listing()
         self._idempotency_key: str | None = None
 
     def with_options(self, *, idempotency_key: str | None = None) -> "StoryCaller":
@@ -145,18 +200,21 @@ class StoryCaller:
 
         Later calls may use the placeholder, or a field or an item of it, as a key, within their
         arguments, or in an f-string. Such a call is skipped where this one was refused or skipped,
-        or where its result lacks that item. The start of a workflow has no result.
+        or where its result lacks that item. The start of a workflow has no result. It is an error
+        to compute with a placeholder or with its text.
         """
         refuse_options(method, {"idempotency_key"}.intersection(keywords))
         key, handler = _as_text(key), handler_of(method)
         request = contextvars.copy_context().run(request_of, method, key, arguments, keywords)
-        self._calls.append({"entity_type": handler.type_name, "entity_key": key,
-                            "method": handler.stored_name, "arguments": request.body,
-                            "idempotency_key": self._idempotency_key or ""})
+        listing, frame = self._listing, sys._getframe(1)
+        listing.calls.append({"entity_type": handler.type_name, "entity_key": key,
+                              "method": handler.stored_name, "arguments": request.body,
+                              "idempotency_key": self._idempotency_key or ""})
+        listing.origins.append(
+            (handler, f"{os.path.basename(frame.f_code.co_filename)}:{frame.f_lineno}"))
         hint = (NoneType if handler.starts_workflow else bool if handler.is_signal
                 else typing.get_type_hints(handler.function).get("return", Any))
-        return _Placeholder(self._placeholders, len(self._calls) - 1,
-                            f"the result of {handler.label}", hint)
+        return _Placeholder(listing, len(listing.calls) - 1, f"the result of {handler.label}", hint)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -173,16 +231,49 @@ class Story:
     def description(self) -> dict[str, Any]:
         """Runs the function, and returns the fields of a reply to `story`."""
         self(caller := StoryCaller())
-        if not caller._calls:
+        if not (listing := caller._listing).calls:
             raise ValueError("it makes no call")
-        return {"calls": caller._calls, "placeholders": caller._placeholders}
+        for label in list(listing.texts):
+            for sample in _SAMPLES:
+                self._check(listing, label, sample)
+        return {"calls": listing.calls, "placeholders": listing.placeholders}
+
+    def _changes(self, listing: _Listing, probe: _Listing) -> set[tuple[int, str]]:
+        """Runs the function again, and returns the parts that differ, with their calls' indexes."""
+        caller = StoryCaller()
+        caller._listing = probe
+        try:
+            self(caller)
+            count = max(len(listing.calls), len(probe.calls))
+        except Exception:  # A validator may reject the sample.
+            count = len(probe.calls)
+        return {(at, name) for at in range(count) for name in listing.differences(at, probe)}
+
+    def _check(self, listing: _Listing, label: str, sample: tuple[int, int, str]) -> None:
+        """Raises TypeError if the story does more with a placeholder's text than to pass it on."""
+        changes = self._changes(listing, probe := _Listing(label, sample))
+        # A counter, a clock or a random number also changes calls, but does not follow a coin.
+        for _ in range(_CONFIRMATIONS):
+            if not changes:
+                return
+            if random.SystemRandom().getrandbits(1):
+                changes &= self._changes(listing, _Listing(label, sample))
+            else:
+                changes -= self._changes(listing, _Listing())
+        if changes:
+            position = min(changes)[0]
+            handler, place = (listing if position < len(listing.calls) else probe).origins[position]
+            raise TypeError(f"the placeholder for {label} is used in a way that changes call "
+                            f"{position + 1} ({handler.label}) ({place}); a story can pass a "
+                            "placeholder on, but cannot compare it or compute with it")
 
 
 def story(function: Callable[[StoryCaller], object]) -> Story:
     """Marks a function that lists the calls of one client, which `explore` searches to their end.
 
     The calls keep their order, and all else may happen between them. The story in an application's
-    module is its workload; among several, ``workload = NAME`` chooses. For example::
+    module is its workload; among several, ``workload = NAME`` chooses. Ovid may run the function
+    several times, to find a computation with a placeholder. For example::
 
         @ovid.story
         def one_order(caller: ovid.StoryCaller) -> None:
