@@ -1,6 +1,9 @@
 """What checks see of the entities of applications."""
 import dataclasses
+import datetime
+import decimal
 import enum
+import uuid
 from collections.abc import Callable, Iterator, Mapping
 from types import MappingProxyType
 from typing import Any, NoReturn
@@ -22,9 +25,11 @@ _Item = tuple[str, str, str, bytes, int, str, str, bytes, Tables | None]
 # It takes a kind, a stored type or "", and for calls a stored method and whether they were refused.
 # It returns at least those items, or None if a search has left them out and will start again.
 Reader = Callable[[ItemKind, str, str, bool | None], list[_Item] | None]
-_IMMUTABLE = (str, int, float, bytes, type(None), enum.Enum)
+_IMMUTABLE = (str, int, float, bytes, type(None), enum.Enum, datetime.date, datetime.time,
+              datetime.timedelta, decimal.Decimal, uuid.UUID)
 _DECODED_MAX, _DECODED_BYTES_MAX = 20_000, 1000
-_decoded: dict[tuple[object, ItemKind, _Item], Any] = {}
+# Each object has the names of its fields that a check could change in place.
+_decoded: dict[tuple[object, ItemKind, _Item], tuple[Any, list[str]]] = {}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -110,26 +115,54 @@ def _by_name(signature: Signature, arguments: bytes) -> dict[str, Any]:
     return dict(zip((each.name for each in signature.parameters), signature.decode(arguments)))
 
 
+def _is_immutable(value: Any) -> bool:
+    if isinstance(value, _IMMUTABLE):
+        return True
+    if dataclasses.is_dataclass(value) and getattr(value, "__dataclass_params__").frozen:
+        return all(_is_immutable(getattr(value, each.name)) for each in dataclasses.fields(value))
+    return isinstance(value, (tuple, frozenset)) and all(map(_is_immutable, value))
+
+
+def _is_flat(value: Any) -> bool:
+    """Returns whether this is a collection that `copy` copies whole."""
+    items = value.values() if type(value) is dict else value
+    return type(value) in (list, set, dict) and all(map(_is_immutable, items))
+
+
+def _with_own_collections(record: Any, names: list[str]) -> Any:
+    if not names:
+        return record
+    own = object.__new__(type(record))
+    object.__setattr__(own, "_ovid", record._ovid)
+    (values := vars(own)).update(vars(record))
+    for name in names:
+        values[name] = values[name].copy()
+    return own
+
+
 def _decode(application: Application, kind: ItemKind, item: _Item) -> Any:
-    """Returns the entity, fake or Invocation. Checks share those that nothing can change."""
-    if (decoded := _decoded.get((application, kind, item))) is not None:
-        return decoded
+    """Returns the entity, fake or Invocation. Checks share the parts that nothing can change."""
+    if known := _decoded.get((application, kind, item)):
+        return _with_own_collections(*known)
+    is_small, flat = len(item[3]) <= _DECODED_BYTES_MAX, []
     if kind in (ItemKind.ENTITY, ItemKind.FAKE):
         decoded = (application.entity(item[0], item[1], item[3].decode(), item[4],
                                       (item[8] or Tables()).reader(False))
                    if kind == ItemKind.ENTITY else
                    application.fakes[item[0]].decode(Step(item[0]), item[3].decode()))
         freeze(decoded, "a check", "use world.memory")
-        values = list(vars(decoded).values())
+        flat = [name for name, each in vars(decoded).items() if is_small and _is_flat(each)]
+        values = [each for name, each in vars(decoded).items() if name not in flat]
     else:
         decoded = (_call(application, item) if kind == ItemKind.CALL
                    else _pending(application, kind, item))
         values = [*decoded.arguments.values(), decoded.result]
-    if len(item[3]) <= _DECODED_BYTES_MAX and all(isinstance(each, _IMMUTABLE) for each in values):
-        if len(_decoded) >= _DECODED_MAX:
-            _decoded.clear()
-        _decoded[application, kind, item] = decoded
-    return decoded
+    if not is_small or not all(map(_is_immutable, values)):
+        return decoded
+    if len(_decoded) >= _DECODED_MAX:
+        _decoded.clear()
+    _decoded[application, kind, item] = decoded, flat
+    return _with_own_collections(decoded, flat)
 
 
 class _Entities(dict[str, Any]):
