@@ -1,7 +1,6 @@
 #include "agents/entities/workload.hpp"
 
 #include <algorithm>
-#include <cctype>
 #include <cmath>
 #include <set>
 #include <string>
@@ -301,6 +300,12 @@ std::optional<Call> draw_call(const Schema& schema, const app::RandomBelow& rand
   return draw_call_from(schema, {.compared = compared_in(schema, compared)}, random);
 }
 
+Call draw_call(const Schema& schema, const Schema::Type& type, const Schema::Method& method,
+               const app::RandomBelow& random) {
+  return call_of({&type, &method}, kWorkloadKeys.front(),
+                 {.compared = compared_in(schema, Compared::Named)}, random);
+}
+
 std::optional<std::string> DefaultCalls::operator()() {
   const std::uint64_t round = 1 + drawn++ / kCallsPerFreshKeys;
   const auto call = draw_call_from(application->schema(),
@@ -308,33 +313,26 @@ std::optional<std::string> DefaultCalls::operator()() {
                                     .fresh_suffix = round > 1 ? std::to_string(round) : "",
                                     .renews_entities = renews_entities},
                                    random);
-  return call ? std::optional(text_of(*call)) : std::nullopt;
+  if (!call) return std::nullopt;
+  return text_of(formats->probe(*application, version).mostly_formatted(*call, random));
 }
 
-app::TerminalWorkload default_workload(const std::shared_ptr<Application>& application,
-                                       const app::RandomBelow& random) {
+app::TerminalWorkload default_workload(const DefaultCalls& calls) {
   const ValuePool pool;
-  app::TerminalWorkload workload{DefaultCalls{application, random}};
-  for (const TypedMethod& query : methods_with(application->schema(), Schema::Access::Query))
+  app::TerminalWorkload workload{calls};
+  for (const TypedMethod& query : methods_with(calls.application->schema(), Schema::Access::Query))
     for (std::size_t key = 0; key < pool.keys; ++key)
-      workload.final_lines.push_back(text_of(call_of(query, kWorkloadKeys.at(key), pool, random)));
+      workload.final_lines.push_back(
+          text_of(call_of(query, kWorkloadKeys.at(key), pool, calls.random)));
   return workload;
 }
 
-app::TerminalWorkload varied_workload(const std::shared_ptr<Application>& application,
-                                      const app::RandomBelow& random) {
-  return {[application, pool = std::optional<ValuePool>(), random]() mutable {
-    if (!pool) pool = draw_pool(application->schema(), random);  // Most rollouts never need it.
-    const auto call = draw_call_from(application->schema(), *pool, random);
-    return call ? std::optional(text_of(*call)) : std::nullopt;
-  }};
-}
-
-std::string plain_name(std::string_view name) {
-  std::string plain;
-  for (const char each : name)
-    if (each != '_') plain += static_cast<char>(std::tolower(static_cast<unsigned char>(each)));
-  return plain;
+std::function<std::optional<Call>()> varied_workload(const Schema& schema,
+                                                     const app::RandomBelow& random) {
+  return [&schema, pool = std::optional<ValuePool>(), random]() mutable {
+    if (!pool) pool = draw_pool(schema, random);  // Most rollouts never need it.
+    return draw_call_from(schema, *pool, random);
+  };
 }
 
 ArgumentSource varied_arguments(const Schema& schema, const app::RandomBelow& random,

@@ -13,7 +13,8 @@
 #include <string_view>
 #include <vector>
 
-#include "agents/entities/call.hpp"
+#include "agents/entities/call_values.hpp"
+#include "agents/entities/string_formats.hpp"
 #include "core/base/finding.hpp"
 #include "ovid/app/agent_kinds.hpp"
 
@@ -33,11 +34,17 @@ enum class Compared : std::uint8_t {
 /// keys, the numbers 0 to 2 and the compared values, so a search can enumerate all calls.
 std::optional<Call> draw_call(const Schema& schema, const app::RandomBelow& random,
                               Compared compared = Compared::None);
+/// The same for one method, with the first key and the values that are compared with its
+/// parameters.
+Call draw_call(const Schema& schema, const Schema::Type& type, const Schema::Method& method,
+               const app::RandomBelow& random);
 
 /// An endless sequence of such calls, for the simulator. A workflow's key can be started only once,
 /// so after every few calls, "a" and "b" give way to "a2" and "b2", and so on.
 struct DefaultCalls {
   std::shared_ptr<Application> application;
+  std::uint32_t version = 0;
+  std::shared_ptr<StringFormats> formats;  ///< All runs of a process share one probe.
   app::RandomBelow random;
   /// If this is set, half of all other keys and strings are fresh too. That is for entities which
   /// start workflows.
@@ -47,17 +54,14 @@ struct DefaultCalls {
   std::optional<std::string> operator()();
 };
 
-/// Returns a workload whose `next` is a DefaultCalls, and whose final lines are every query with
+/// Returns a workload whose `next` is `calls`, and whose final lines are every query with
 /// the keys "a" and "b". kind_of() makes it the default of AgentKind::calls.
-app::TerminalWorkload default_workload(const std::shared_ptr<Application>& application,
-                                       const app::RandomBelow& random);
+app::TerminalWorkload default_workload(const DefaultCalls& calls);
 
 /// Returns the calls of one random walk. They also have a third key, -1, the constants of the code
-/// with their neighbours, and all compared strings.
-app::TerminalWorkload varied_workload(const std::shared_ptr<Application>& application,
-                                      const app::RandomBelow& random);
-/// Returns a name without case and underscores, so that Go's `TotalCents` equals `total_cents`.
-std::string plain_name(std::string_view name);
+/// with their neighbours, and all compared strings. The function borrows the schema.
+std::function<std::optional<Call>()> varied_workload(const Schema& schema,
+                                                     const app::RandomBelow& random);
 /// Proposes a number or a string, as JSON, for the parameter or field with this plain_name(). An
 /// empty text is no proposal.
 using Suggestion = std::function<std::string(std::string_view name, bool is_number)>;

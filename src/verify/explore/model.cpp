@@ -135,6 +135,18 @@ void Model::add_callers(Index agent, int callers_per_agent) {
   }
 }
 
+void Model::add_second_callers() {
+  first_second_caller_ = static_cast<Index>(callers.size());
+  for (Index agent = 0; agent < agents.size(); ++agent) {
+    std::vector<Index>& own = agents[agent].callers;
+    if (own.empty() || !story_of(own.front())) continue;
+    own.push_back(static_cast<Index>(callers.size()));
+    callers.push_back(agent);
+    stories_.emplace_back();
+    previous_stories_.emplace_back();
+  }
+}
+
 Index Model::agent_named(std::string_view name) const {
   const auto found = std::ranges::find(agents, name, &Actor::name);
   return found == agents.end() ? kNone : static_cast<Index>(found - agents.begin());
@@ -159,7 +171,7 @@ bool Model::uses_fakes() const {
 
 bool Model::has_default_workload(Index caller, bool is_old) const {
   const Handlers* const handlers = agents[callers[caller]].code(is_old);
-  return handlers && handlers->has_default_workload;
+  return handlers && handlers->has_default_workload && !is_second_caller(caller);
 }
 
 void Model::watch_sometimes() const {
@@ -206,7 +218,7 @@ Workloads::Workloads(const Model& model, std::uint64_t seed) {
 Workloads::Caller Workloads::make_caller(const Model& model, Index caller, std::uint64_t seed,
                                          bool is_old) {
   const Actor& actor = model.agents[model.callers[caller]];
-  if (model.story_of(caller, is_old)) return {};
+  if (model.story_of(caller, is_old) || model.is_second_caller(caller)) return {};
   const app::WorkloadContext context{
       model.grid, actor.id,
       [this, random = std::make_shared<sim::SeededRandom>(seed)](std::uint64_t bound) {
@@ -216,8 +228,13 @@ Workloads::Caller Workloads::make_caller(const Model& model, Index caller, std::
       [caller, count = std::make_shared<int>()] {
         return fmt::format("{}.{}", caller + 1, ++*count);
       }};
-  if (model.has_default_workload(caller, is_old))
-    return {entities::varied_workload(actor.code(is_old)->application(), context.random).next};
+  if (Handlers* const code = actor.code(is_old); model.has_default_workload(caller, is_old))
+    return {[code, random = context.random,
+             draw = entities::varied_workload(code->schema(), context.random)] {
+      return draw().transform([&](const entities::Call& call) {
+        return text_of(code->formats().mostly_formatted(call, random));
+      });
+    }};
   const bool types = actor.kind->talks_to_person;
   const config::Attributes& attributes = model.grid.agents.at(actor.id).attributes;
   if (types && attributes.has("script")) return {nullptr, false, attributes.texts("script")};

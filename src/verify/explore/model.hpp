@@ -141,6 +141,10 @@ class Model {
   const entities::Story* story_of(Index caller, bool is_old = false) const {
     return (is_old ? previous_stories_ : stories_)[caller].get();
   }
+  /// Gives each application with a story a second caller, for the calls that `varies` adds. It has
+  /// no workload, and comes after all other callers, so that those keep their names.
+  void add_second_callers();
+  bool is_second_caller(Index caller) const { return caller >= first_second_caller_; }
   /// Forgets which `sometimes` checks have held, but not their examples.
   void watch_sometimes() const;
   void note_sometimes(const std::string& name, bool holds) const;
@@ -172,6 +176,7 @@ class Model {
   bool is_replay = false;
   /// If false, a search of applications uses none of its reductions. They change no verdict.
   bool reduces = true;
+  bool varies = false;    ///< Rollouts vary the stories, which needs add_second_callers().
   bool upgrades = false;  ///< Each schedule begins with the previous code of the applications.
   /// The seconds by which the clock may jump. Both lists are empty without an application.
   std::vector<std::uint32_t> searched_jumps;
@@ -179,7 +184,7 @@ class Model {
 
   /// Called before each step of an agent; may be empty.
   std::function<void()> on_step;
-  /// The final checks of a walk are running, and a time limit must not drop their verdict.
+  /// A run is settling for its final checks, and so gets more time than the limit.
   mutable bool is_concluding = false;
   mutable Coverage coverage;
   /// The calls that an application has had multiply its states, so a search tells states apart
@@ -200,8 +205,20 @@ class Model {
 
   const app::AgentKinds kinds_;
   const bool invents_calls_;
+  Index first_second_caller_ = kNone;
   std::vector<std::shared_ptr<const entities::Story>> stories_, previous_stories_;  // by caller
   std::unique_ptr<Language> own_language_;  // may be null; it borrows from the kinds
+};
+
+/// Sets Model::is_concluding while it lives.
+class Concluding {
+ public:
+  explicit Concluding(const Model& model) : model_(model) { model.is_concluding = true; }
+  ~Concluding() { model_.is_concluding = false; }
+  Concluding(const Concluding&) = delete;
+
+ private:
+  const Model& model_;
 };
 
 /// The requests of all callers without a story. They depend on the seed, but not on the schedule.

@@ -72,7 +72,8 @@ const std::string* Rules::request_of(const State& state, const Move& call) {
     return workloads().request(call.subject, state.callers[call.subject].calls, state.is_old);
   return &model_.agents[model_.callers[call.subject]]
               .code(state.is_old)
-              ->default_calls.at(call.timer - 1);
+              ->default_calls()
+              .at(call.timer - 1);
 }
 
 MessageId Rules::store(Message message) {
@@ -170,7 +171,7 @@ void Rules::add_moves(const State& state, std::vector<Move>& moves, bool all_cal
   for (Index caller = 0; state.left.calls > 0 && caller < state.callers.size(); ++caller) {
     if (all_calls && !follows_ && model_.has_default_workload(caller, state.is_old)) {
       const auto& requests =
-          model_.agents[model_.callers[caller]].code(state.is_old)->default_calls;
+          model_.agents[model_.callers[caller]].code(state.is_old)->default_calls();
       for (std::uint32_t i = 1; i <= requests.size(); ++i)
         moves.push_back({Action::Call, caller, i});
     } else if (state.callers[caller].port == 0) {

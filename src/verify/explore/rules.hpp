@@ -86,7 +86,7 @@ struct Move {
   Action action = Action::Start;
   Index subject = 0;  ///< the message, caller, agent or channel
   /// Its position among the agent's timers. For a call, 0 stands for the workload's next request,
-  /// and other numbers count Handlers::default_calls from 1. For a wait, it is the seconds.
+  /// and other numbers count Handlers::default_calls() from 1. For a wait, it is the seconds.
   std::uint32_t timer = 0;
   std::uint32_t choices = 0;  ///< in a search, the id of a combination of choices
 };
@@ -137,6 +137,8 @@ class Rules {
   bool allows(const State& state, const Move& move);
   /// Applies an allowed move. If `request` is given, a call sends it instead of the workload's.
   void apply(State& state, const Move& move, const std::string* request = nullptr);
+  /// Returns null if the workload has ended.
+  const std::string* request_of(const State& state, const Move& call);
   /// Converts the move to a step of a schedule, with the raw text of its message.
   Step step_of(const State& state, const Move& move);
 
@@ -166,8 +168,6 @@ class Rules {
   Workloads& workloads();
   /// Returns null unless the caller follows a story.
   StoryStates* story_of(Index caller, bool is_old);
-  /// Returns null if the workload has ended.
-  const std::string* request_of(const State& state, const Move& call);
   /// Returns what run() has returned, or null if the agent has crashed.
   const Output* step(State& state, Index agent, const Input& input);
   void send(State& state, MessageId id);

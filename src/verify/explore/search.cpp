@@ -87,7 +87,7 @@ class Search final : EndChecks, public StateSpace {
     result_.remarks.try_emplace(fmt::format("the clock jumps by {}", fmt::join(texts, " or ")));
   }
 
-  void describe_workload(const Handlers& handlers) {
+  void describe_workload(Handlers& handlers) {
     if (handlers.has_sampled)
       result_.omissions["random choices were sampled"].insert(handlers.label);
     if (handlers.has_sampled)
@@ -108,7 +108,7 @@ class Search final : EndChecks, public StateSpace {
       result_
           .remarks[fmt::format(
               "default workload: {}, with the keys a and b, and the numbers 0 to 2{}{}",
-              base::counted(handlers.default_calls.size(), "distinct call"),
+              base::counted(handlers.default_calls().size(), "distinct call"),
               handlers.compared_values.empty() ? "" : "; from the code, also ",
               fmt::join(handlers.compared_values, ", "))]
           .insert(handlers.label);

@@ -39,24 +39,35 @@ bool is_private(const Schema::Method& method) {
 
 }  // namespace
 
-std::string HandlerCount::clause() const {
-  if (ineffective == 0) return {};
-  return fmt::format("; {} of {} never took effect", ineffective, base::counted(all, "handler"));
+std::string HandlerCount::added_to(const std::string& verdict) const {
+  if (ineffective == 0) return verdict;
+  const std::string count =
+      fmt::format("{} of {} never took effect", ineffective, base::counted(all, "handler"));
+  return 2 * ineffective > all ? count + "; " + verdict : verdict + "; " + count;
 }
 
-void HandlerCoverage::note(const Schema& schema, const Event& event, const Outcome& outcome) {
+std::optional<std::string> refusal_in(const Schema& schema, const Event& event,
+                                      const Outcome& outcome) {
   using End = Outcome::End;
-  if (outcome.end == End::Invalid) return;
-  Ends& ends = handlers[event.entity.type + "." + event.method];
   // A start succeeds even if the function then refuses, before its first await.
   if (const auto* const method =
           outcome.awaited == "" ? schema.stored_method(event.entity.type, event.method) : nullptr;
       method && method->starts_workflow)
     if (const std::string_view reason = workflow_refusal(outcome.state); !reason.empty())
-      return note_end(ends, false, std::string(reason));
-  const bool is_refused =
-      outcome.end == End::Refused || (outcome.keeps_state && !outcome.text.empty());
-  note_end(ends, !is_refused, outcome.text);
+      return std::string(reason);
+  const bool is_refused = outcome.end == End::Refused || outcome.end == End::Invalid ||
+                          (outcome.keeps_state && !outcome.text.empty());
+  return is_refused ? std::optional(outcome.text) : std::nullopt;
+}
+
+void HandlerCoverage::note(const Schema& schema, const Event& event, const Outcome& outcome) {
+  if (outcome.end == Outcome::End::Invalid) return;
+  const std::optional<std::string> refusal = refusal_in(schema, event, outcome);
+  note_end(handlers[event.entity.type + "." + event.method], !refusal, refusal.value_or(""));
+  // The reply says whether the workflow was still open.
+  if (event.cause == Event::Cause::Call && event.method == kWorkflowCancelMethod &&
+      outcome.text == "true")
+    cancelled.insert(event.entity.type);
 }
 
 void HandlerCoverage::note_rejection(const Event& invented, const std::string& reason) {
@@ -74,6 +85,7 @@ void HandlerCoverage::add(const HandlerCoverage& other) {
     note_end(tasks[name], ends.has_succeeded, ends.objection);
   rejections.insert(other.rejections.begin(), other.rejections.end());
   awaits.insert(other.awaits.begin(), other.awaits.end());
+  cancelled.insert(other.cancelled.begin(), other.cancelled.end());
   story.add(other.story);
   has_long_timer |= other.has_long_timer;
 }
@@ -131,6 +143,13 @@ std::string HandlerCoverage::unreached_awaits(const Schema& schema) const {
   return places.empty() ? ""
                         : fmt::format("never reached: the await{} at {}",
                                       places.size() > 1 ? "s" : "", fmt::join(places, ", "));
+}
+
+std::vector<std::string> HandlerCoverage::uncancelled_workflows(const Schema& schema) const {
+  std::vector<std::string> names;
+  for (const Schema::Type& type : schema.types)
+    if (type.is_workflow && !cancelled.contains(type.stored_name)) names.push_back(type.name);
+  return names;
 }
 
 std::string HandlerCoverage::rejection_text(const Schema& schema) const {

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <tuple>
@@ -20,8 +21,9 @@ struct HandlerCount {
   std::size_t all = 0;
   std::size_t ineffective = 0;  ///< Those that never ran, or were always refused.
 
-  /// Returns the clause that ends the first line of a pass; empty if all have taken effect.
-  std::string clause() const;
+  /// Adds the count to the first line of a pass, unless all have taken effect. If most have not, it
+  /// comes before the verdict.
+  std::string added_to(const std::string& verdict) const;
 };
 
 struct HandlerCoverage {
@@ -36,13 +38,14 @@ struct HandlerCoverage {
   std::map<std::string, Ends> tasks{};
   /// For each method whose parameters have rejected an invented call, this has one reason.
   std::map<std::string, std::string> rejections{};
-  std::set<std::string> awaits{};  ///< those of Schema::awaits that a run has reached
+  std::set<std::string> awaits{};     ///< those of Schema::awaits that a run has reached
+  std::set<std::string> cancelled{};  ///< the types of which a client has cancelled a workflow
   StoryCoverage story{};
   bool has_long_timer = false;  ///< A timer or a timeout was too long to fire in a simulation.
 
   static auto fields(auto& self) {
-    return std::tie(self.handlers, self.tasks, self.rejections, self.awaits, self.story,
-                    self.has_long_timer);
+    return std::tie(self.handlers, self.tasks, self.rejections, self.awaits, self.cancelled,
+                    self.story, self.has_long_timer);
   }
   void note(const Schema& schema, const Event& event, const Outcome& outcome);
   void note_rejection(const Event& invented, const std::string& reason);
@@ -57,6 +60,8 @@ struct HandlerCoverage {
   std::vector<std::string> excuse_long_timers(const Schema& schema);
   /// Returns such a line for the awaits that no run has reached, or nothing.
   std::string unreached_awaits(const Schema& schema) const;
+  /// Returns the names of the workflows that no client has cancelled.
+  std::vector<std::string> uncancelled_workflows(const Schema& schema) const;
   /// Returns the failure of a test in which a public method has rejected all invented arguments, or
   /// nothing.
   std::string rejection_text(const Schema& schema) const;
@@ -65,6 +70,10 @@ struct HandlerCoverage {
   /// Returns whether a public method of the author's has run.
   bool has_run_a_call(const Schema& schema) const;
 };
+
+/// Returns the reason if the application has refused the event, or has rejected its arguments.
+std::optional<std::string> refusal_in(const Schema& schema, const Event& event,
+                                      const Outcome& outcome);
 
 /// Returns the line of a summary that names the tasks whose bodies no test runs, or nothing.
 std::string unchecked_tasks_line(const Schema& schema);

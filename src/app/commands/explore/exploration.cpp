@@ -133,11 +133,12 @@ class Exploration {
     if (fails)
       report_.add({"not-covered", base::Finding::Severity::Error,
                    fmt::format("{}", fmt::join(gaps, "; "))});
-    print_result(base::printable_lines(fmt::format(
-        "{} network, {:.2f} s: all invariants held{}{}\n{}{}{}{}", explore::text_of(model_.network),
-        clock_.seconds(), fails ? ", but --strict requires that all code has run" : "",
-        count_handlers(model_, coverage_).clause(), summary_, checks, fmt::join(gaps, "\n"),
-        gaps.empty() ? "" : "\n")));
+    const std::string verdict =
+        fmt::format("{} network, {:.2f} s: all invariants held{}", explore::text_of(model_.network),
+                    clock_.seconds(), fails ? ", but --strict requires that all code has run" : "");
+    print_result(base::printable_lines(
+        fmt::format("{}\n{}{}{}{}", count_handlers(model_, coverage_).added_to(verdict), summary_,
+                    checks, fmt::join(gaps, "\n"), gaps.empty() ? "" : "\n")));
     if (!coverage_.has_acted)
       report_.warn(base::warning(
           "no-activity",

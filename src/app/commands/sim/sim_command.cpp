@@ -204,10 +204,11 @@ int run_range(const SimOptions& options, RunReport& report) {
                         {"trace_hash", fmt::format("{:016x}", runs.hash)}});
   if (runs.faults == 0 && faults_expected(options.campaign)) return no_fault(options);
   if (reports_rejected_workload(options, runs, report)) return 1;
-  print_result(fmt::format("{}, {}, {:g} s each: all invariants held; {} records delivered{}\n",
-                           base::counted(runs.seeds, "seed"), nodes_text(options.campaign.nodes),
-                           std::chrono::duration<double>(options.campaign.length).count(),
-                           runs.delivered, count_handlers(options, runs).clause()));
+  const std::string verdict =
+      fmt::format("{}, {}, {:g} s each: all invariants held; {} records delivered",
+                  base::counted(runs.seeds, "seed"), nodes_text(options.campaign.nodes),
+                  std::chrono::duration<double>(options.campaign.length).count(), runs.delivered);
+  print_result(count_handlers(options, runs).added_to(verdict) + "\n");
   const bool has_workload = sim::has_workload(options.campaign.mode);
   if (has_workload)
     print_result(fmt::format("{} completed\n{}{}",

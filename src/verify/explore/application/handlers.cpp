@@ -173,10 +173,27 @@ void Handlers::use_default_workload() {
         entities::draw_call(
             schema(), [&](std::uint64_t bound) { return random.below(bound); }, Compared::Named)
             .value()));
-  default_calls.assign(calls->begin(), calls->end());
-  compared_values = compared_values_in(schema(), default_calls);
+  default_calls_.assign(calls->begin(), calls->end());
+  compared_values = compared_values_in(schema(), default_calls_);
   for (const entities::Call& query : entities::default_queries(schema()))
     default_queries.push_back(std::get<entities::Event>(entities::event_of(query, schema())));
+}
+
+const entities::StringFormats& Handlers::formats() {
+  if (formats_) return *formats_;
+  formats_.emplace();
+  if (has_default_workload) formats_->probe(*application_, version);
+  std::set<std::string> calls(default_calls_.begin(), default_calls_.end());
+  for (const std::string& each : default_calls_)
+    calls.insert(
+        text_of(formats_->formatted(std::get<entities::Call>(entities::parse_call(each)))));
+  default_calls_.assign(calls.begin(), calls.end());
+  return *formats_;
+}
+
+const std::vector<std::string>& Handlers::default_calls() {
+  formats();
+  return default_calls_;
 }
 
 entities::Outcome Handlers::run(const entities::Event& event,

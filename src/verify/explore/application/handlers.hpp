@@ -13,6 +13,7 @@
 
 #include "agents/entities/check/application_state.hpp"
 #include "agents/entities/check/determinism.hpp"
+#include "agents/entities/string_formats.hpp"
 #include "verify/explore/model.hpp"
 
 namespace ovid::explore {
@@ -37,8 +38,12 @@ class Handlers {
            std::string name, Coverage& coverage);
   Handlers(const Handlers&) = delete;
 
-  /// Derives default_calls and default_queries from the application's schema.
+  /// Derives default_calls() and default_queries from the application's schema.
   void use_default_workload();
+  /// The first use of one of these two runs handlers, so the parent of the workers avoids them.
+  const entities::StringFormats& formats();
+  /// A search tries each of these requests, instead of one sequence of them.
+  const std::vector<std::string>& default_calls();
   const entities::Schema& schema() const { return application_->schema(); }
   const std::shared_ptr<entities::Application>& application() const { return application_; }
 
@@ -78,9 +83,7 @@ class Handlers {
   bool runs_twice = true;  ///< Some steps run again, which shows whether they are deterministic.
   bool repeats_new_steps = true;  ///< If false, only frequently used steps do.
   bool has_default_workload = false;
-  /// A search tries each of these requests, instead of one sequence of them.
-  std::vector<std::string> default_calls;
-  std::vector<std::string> compared_values;  ///< those that these requests have from the code
+  std::vector<std::string> compared_values;  ///< those that default_calls() has from the code
   bool has_all_default_calls = true;         ///< Otherwise they are a sample.
   /// Each of these runs whenever its entity has taken a step, and does not count as a call.
   std::vector<entities::Event> default_queries;
@@ -111,6 +114,8 @@ class Handlers {
   const std::shared_ptr<entities::Application> application_;
   const bool is_in_worker_;  // RepeatedSteps then repeats its steps, and each one is costly.
   entities::DeterminismCheck determinism_;
+  std::vector<std::string> default_calls_;
+  std::optional<entities::StringFormats> formats_;
   std::string& nondeterminism_;
   entities::HandlerCoverage& covered_;
   std::unordered_map<std::string, Known> known_;            // by event and state

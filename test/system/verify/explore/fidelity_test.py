@@ -243,7 +243,7 @@ def test_the_search_gets_past_comparisons(service, parameter, condition, value):
 
 
 def test_strict_fails_for_a_workflow_that_always_refuses_and_for_an_unreached_await(service):
-    file = service(flow('if len(text) < 5:\n            raise ovid.Refused("short")\n'
+    file = service(flow('if len(text) < 50:\n            raise ovid.Refused("short")\n'
                         "        await self.sleep(1)", ", text: str"))
     assert ovid.explore(file, exhaustive=True).not_covered == (
         'always refused: Flow.go ("short") (shop)',
@@ -274,7 +274,7 @@ class Iban:
     text: str
 
     def __post_init__(self):
-        if len(self.text) != 22:
+        if not self.text.startswith("CH"):
             raise ValueError("no IBAN")
 """
     file = service(picky, flow("pass", ", iban: Iban").partition("    @ovid.signal")[0])

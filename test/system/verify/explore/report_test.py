@@ -87,7 +87,10 @@ def check(kind, assertion):
 def test_the_first_line_counts_the_handlers_without_effect(service):
     file = service(ACCOUNT)
     for report in str(ovid.explore(file, exhaustive=True, calls=1)), sim(file, ONE_SEED)[1]:
-        assert re.search("all invariants held.*; 2 of 3 handlers never took effect\n", report)
+        assert re.match("2 of 3 handlers never took effect; .*all invariants held", report)
+    half = service(ACCOUNT.partition("    def audit")[0])
+    for report in str(ovid.explore(half, exhaustive=True, calls=1)), sim(half, ONE_SEED)[1]:
+        assert re.search("all invariants held.*; 1 of 2 handlers never took effect\n", report)
     covered = service(ACCOUNT.partition("    @ovid.public\n    def close")[0])
     assert "took effect" not in str(ovid.explore(covered, exhaustive=True, calls=1))
 
