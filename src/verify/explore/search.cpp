@@ -4,7 +4,10 @@
 #include <iterator>
 #include <map>
 #include <new>
+#include <set>
 #include <tuple>
+#include <unordered_map>
+#include <unordered_set>
 #include <utility>
 #include <vector>
 
@@ -31,6 +34,8 @@ constexpr std::uint32_t kGrowingChannelMin = 4;
 /// The first beam is the plain path: each call waits for the work of the previous one.
 constexpr std::size_t kFirstBeamWidth = 1;
 constexpr std::size_t kBeamFactor = 4;
+/// A near schedule ends once this many messages and tasks have come without a call. They may loop.
+constexpr int kNearWorkMax = 100;
 
 class Search final : EndChecks, public StateSpace {
  public:
@@ -59,6 +64,7 @@ class Search final : EndChecks, public StateSpace {
       result_.omissions.try_emplace("out of memory");
     }
     result_.work += work_;
+    if (result_.is_at_limit) result_.depth = std::max(result_.depth, near_depth_);
     result_.has_jumps = keeps_time_ && model_.coverage.has_read_clock;
     if (result_.has_jumps && options_.bounds.jumps > 0) describe_jumps();
     if (!model_.coverage.needed_calls.empty())
@@ -107,16 +113,19 @@ class Search final : EndChecks, public StateSpace {
     if (!follows_ && handlers.has_default_workload)
       result_
           .remarks[fmt::format(
-              "default workload: {}, with the keys a and b, and the numbers 0 to 2{}{}",
+              "default workload: {}, with the keys a and b, and the numbers 0 to 2{}{}{}{}",
               base::counted(handlers.default_calls().size(), "distinct call"),
               handlers.compared_values.empty() ? "" : "; from the code, also ",
-              fmt::join(handlers.compared_values, ", "))]
+              fmt::join(handlers.compared_values, ", "),
+              handlers.formats().examples().empty() ? "" : "; to pass validation, also ",
+              fmt::join(handlers.formats().examples(), ", "))]
           .insert(handlers.label);
   }
 
   /// At a limit, this looks for fair cycles among the states so far before it passes Stop on.
   void visit_states() {
     try {
+      if (beam_ && model_.has_only_applications()) search_near_schedules();
       for (expand_all(); beam_ && beam_->has_dropped(); expand_all())
         beam_.emplace(beam_->width() * kBeamFactor);
       result_.states = visited_.size() - 1;
@@ -130,14 +139,109 @@ class Search final : EndChecks, public StateSpace {
     }
   }
 
-  /// A repetition with a wider beam keeps the memoized steps.
-  void expand_all() {
+  /// Forgets the visited states, but not the memoized steps. Returns the first state.
+  State start_over() {
     visited_ = {};
+    near_moves_.clear();
+    followed_.clear();
     visited_.subsume_smaller_bounds(model_.reduces && model_.has_only_applications());
     position_ = last_expanded_ = ends_ = 0;
     State state = initial_state(options_.bounds);
     bytes_.resize(encode(state, bytes_, 0));
     visited_.insert(bytes_, visited_.hash(bytes_), 0);
+    return state;
+  }
+
+  /// Follows the plain path, and then each single deviation from it. The work that a deviation has
+  /// overtaken continues once in its turn, and once after all the work that the deviation causes.
+  void search_near_schedules() {
+    State state = start_over();
+    const std::vector<Position> plain = follow_plain_moves(0, 0, {});
+    // A jump of the clock makes each later step new, so those come last.
+    for (const bool jumps : {false, true})
+      for (std::uint32_t depth = 1; depth < plain.size() && depth < options_.depth; ++depth) {
+        decode(visited_.at(position_ = plain[depth]), state);
+        std::set<std::string> overtaken;
+        for (const Move& each : work_in(state)) overtaken.insert(name_of(state, each));
+        for (const auto& [position, move] : reach_successors(state, std::nullopt)) {
+          if ((move.action == Action::Wait) != jumps) continue;
+          follow_plain_moves(position, depth + 1, {});
+          if (!jumps) follow_plain_moves(position, depth + 1, overtaken);
+        }
+      }
+  }
+
+  /// Goes on without a deviation, except that the `held` work waits for all other. Returns the
+  /// states on the way, up to one from which an earlier schedule has gone on alike.
+  std::vector<Position> follow_plain_moves(Position from, std::uint32_t depth,
+                                           std::set<std::string> held) {
+    std::vector<Position> path{from};
+    State state = first_state();
+    for (int work_left = kNearWorkMax;; ++depth) {
+      stop_if_calls_are_missing();
+      decode(visited_.at(position_ = path.back()), state);
+      const std::vector<Move> work = work_in(state);
+      std::erase_if(held, [&](const std::string& name) {
+        return std::ranges::none_of(work, [&](Move each) { return name_of(state, each) == name; });
+      });
+      if (held.empty() && !followed_.insert(position_).second) return path;
+      if (depth == 1) find_properties(state);
+      if (state.started && !state.is_old) check_end(state, depth == options_.depth);
+      const std::optional<Move> move = plain_move(state, work, held);
+      near_depth_ = std::max(near_depth_, depth);
+      if (!move) result_.ends = std::max(result_.ends, ++ends_);
+      work_left = work.empty() ? kNearWorkMax : work_left - 1;
+      if (work_left == 0) check_work_ends(state);
+      if (!move || depth >= options_.depth || work_left == 0) return path;
+      const auto next = reach_successors(state, move);
+      if (next.empty()) return path;
+      path.push_back(next.front().first);
+    }
+  }
+
+  /// Work comes before calls, and no time passes.
+  std::optional<Move> plain_move(const State& state, const std::vector<Move>& work,
+                                 const std::set<std::string>& held) {
+    if (!state.started) return Move{Action::Start};
+    if (!work.empty())
+      return std::ranges::min(work, {},
+                              [&](Move each) { return held.contains(name_of(state, each)); });
+    std::vector<Move> moves;
+    add_searched_moves(state, moves);
+    const auto call = std::ranges::find(moves, Action::Call, &Move::action);
+    return call == moves.end() ? std::nullopt : std::optional(*call);
+  }
+
+  std::vector<Move> work_in(const State& state) {
+    std::vector<Move> moves;
+    add_searched_moves(state, moves);
+    std::erase_if(moves, [](const Move& each) { return !is_work(each.action); });
+    return moves;
+  }
+
+  const std::string& name_of(const State& state, const Move& work) const {
+    return timer(state, work.subject, work.timer)->name;
+  }
+
+  /// Adds successors of the current state, as find_successors() selects them, for a near schedule.
+  std::vector<std::pair<Position, Move>> reach_successors(const State& state,
+                                                          const std::optional<Move>& only) {
+    stop_at_violation(state, find_successors(state, only));
+    std::vector<std::pair<Position, Move>> reached;
+    std::size_t begin = 0;
+    for (const Successor& each : successors_) {
+      const auto known =
+          visited_.insert(bytes_of(std::exchange(begin, each.end), each), each.hash, position_);
+      reached.emplace_back(known.value_or(visited_.last()), each.move);
+      if (!known) near_moves_.insert(reached.back());
+    }
+    result_.states = std::max(result_.states, visited_.size() - 1);
+    if (!examples_.empty()) save_examples();
+    return reached;
+  }
+
+  void expand_all() {
+    State state = start_over();
     Position level_end = 0;
     for (std::uint32_t depth = 0;;) {
       stop_if_calls_are_missing();
@@ -176,12 +280,15 @@ class Search final : EndChecks, public StateSpace {
     if (!result_.leads_to.empty()) visited_.subsume_smaller_bounds(false);
   }
 
+  void stop_at_violation(const State& state, const std::optional<Move>& violating) {
+    if (!violating) return;
+    result_.counterexample = path_to(position_);
+    result_.counterexample->steps.push_back(step_for(state, *violating));
+    throw Stop();
+  }
+
   void expand(const State& state, std::uint32_t depth) {
-    if (const auto violating = find_successors(state)) {
-      result_.counterexample = path_to(position_);
-      result_.counterexample->steps.push_back(step_for(state, *violating));
-      throw Stop();
-    }
+    stop_at_violation(state, find_successors(state));
     std::size_t begin = 0;
     bool may_close_loop = false;
     for (const Successor& each : successors_) {
@@ -250,11 +357,12 @@ class Search final : EndChecks, public StateSpace {
     });
   }
 
-  /// Returns a move that violates an invariant, if there is one.
-  std::optional<Move> find_successors(const State& state) {
-    moves_.clear();
+  /// Tries all moves with all their choices, or `only` one with the first option of each. Returns a
+  /// move that violates an invariant, if there is one.
+  std::optional<Move> find_successors(const State& state, const std::optional<Move>& only = {}) {
+    moves_.assign(only ? 1 : 0, only.value_or(Move()));
     successors_.clear();
-    add_searched_moves(state, moves_);
+    if (!only) add_searched_moves(state, moves_);
     result_.has_fired_timer |= state.left.timers < options_.bounds.timers;
     result_.has_cut_timers |= state.left.timers == 0 &&
                               has_pending(state, [](Action each) { return each == Action::Timer; });
@@ -267,7 +375,7 @@ class Search final : EndChecks, public StateSpace {
       if (violated_ || crashes_forever_) return move;
       for (; !model_.newly_held.empty(); model_.newly_held.pop_back())
         examples_[model_.newly_held.back()] = move;
-      if (!choices_.options().empty())
+      if (!only && !choices_.options().empty())
         if (const auto other = next_alternative(move)) moves_.push_back(*other);
       // On an unreliable network, most deliveries are duplicates that change nothing.
       is_copy = !changed_ && move.action == Action::Deliver &&
@@ -295,6 +403,10 @@ class Search final : EndChecks, public StateSpace {
     State state = initial_state({});
     for (; position != 0; position = visited_.parent(position)) {
       decode(visited_.at(visited_.parent(position)), state);
+      if (const auto known = near_moves_.find(position); known != near_moves_.end()) {
+        path.steps.push_back(step_for(state, known->second));
+        continue;
+      }
       crashes_forever_ = false;
       find_successors(state);
       std::size_t begin = 0;
@@ -392,6 +504,10 @@ class Search final : EndChecks, public StateSpace {
   StateSet visited_;
   Position position_ = 0;       // of the state that is being expanded
   Position last_expanded_ = 0;  // All successors of the states up to this one are in visited_.
+  // These three are for near schedules, which do not try all moves of a state.
+  std::unordered_map<Position, Move> near_moves_;  // from the parent of each state
+  std::unordered_set<Position> followed_;          // The plain moves from these have been made.
+  std::uint32_t near_depth_ = 0;  // A breadth-first search may reach the same states sooner.
   std::uint64_t next_cycle_check_ = kStatesAtFirstCycleCheck;
   std::uint32_t longest_ = 0;  // the most messages in one channel so far
   std::uint32_t depth_of_longest_ = 0;

@@ -53,7 +53,8 @@ struct SearchOptions {
   std::uint32_t in_flight = kUnbounded;
   /// The search stops when SearchResult::work exceeds this.
   std::uint64_t work_max = std::numeric_limits<std::uint64_t>::max();
-  /// If set, ever wider beams (beam.hpp) come first, so a counterexample may not be a shortest one.
+  /// If set, the schedules near the plain path come first, and then ever wider beams (beam.hpp). So
+  /// a counterexample may not be a shortest one.
   bool widens = false;
   std::set<Index> idle_callers{};  ///< The callers that make no calls.
 };

@@ -115,7 +115,7 @@ def paid_once(world):
     assert "paid_once returned False" in report
 
 
-def test_the_plain_path_of_a_story_reaches_its_end_before_most_other_orders(service, tmp_path):
+def test_the_plain_path_of_a_story_reaches_its_end_before_any_other_order(service, tmp_path):
     log = tmp_path / "states"
     file = service(LIBRARY, f"""
 @ovid.story
@@ -137,5 +137,5 @@ def few_loans(world):
     assert len(world.all(Loan)) < 8
 """)
     assert "few_loans" in str(failure_of(file, exhaustive=True, seconds=100))
-    # The successors of the plain path have at most one overdue loan.
-    assert set(log.read_text().partition(".")[0]) == {"0", "1"}
+    # No loan is overdue on the plain path.
+    assert set(log.read_text().partition(".")[0]) == {"0"}
