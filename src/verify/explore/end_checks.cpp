@@ -148,14 +148,22 @@ bool EndChecks::settles_in_trial(State state, entities::Timers timers) {
   return false;
 }
 
-/// Settles the current state on live agents, and stops the search if that fails. No limit stops
-/// the search before that verdict.
+/// Settles the current state on live agents, and stops the search if that fails. No poll stops the
+/// search before that verdict, but Model::on_step may.
 void EndChecks::settle_live() {
   work_ += 4 * kPollWork;
   const Schedule path = current_path();
   if (model_.language) model_.language->set_searching(false);
-  const Trial trial = run_schedule(model_, with_losses(path));
+  Trial trial;
+  try {
+    const Concluding concluding(model_);
+    trial = run_schedule(model_, with_losses(path));
+  } catch (const Stop&) {
+    result_.is_at_limit = true;
+    result_.omissions.try_emplace("it was stopped while a run was settling");
+  }
   if (model_.language) model_.language->set_searching(true);
+  if (result_.is_at_limit) throw Stop();
   if (trial.is_endless && !trial.violation)
     result_.omissions.try_emplace(
         fmt::format("some states skipped the final checks, because {}", entities::kUnjudgedWork));

@@ -269,10 +269,11 @@ bool Execution::make(Move move, const Options* options, std::uint32_t id,
                            ? fmt::format("the clock advances by {}", jump_text(move.timer))
                            : "the new code takes over"});
   choices_.begin(options ? std::span(*options) : std::span<const std::uint32_t>(),
-                 options ? nullptr : &random_);
+                 options || takes_first_options ? nullptr : &random_);
   apply_counting(move, request);
   step.choices = choices_.options();
-  if (traced_ && move.action == Action::Call) step.reply = base::on_one_line(output_.reply);
+  if ((traced_ || model_.varies) && move.action == Action::Call)
+    step.reply = base::on_one_line(output_.reply);
   for (MessageId each = first_new; traced_ && each < messages_.size(); ++each)
     if (histories_[each].sent) in_flight.push_back(each);
   if (move.action == Action::Deliver) std::erase(state_.messages, move.subject);

@@ -66,12 +66,17 @@ class Execution final : public Rules {
   bool call(Index caller, const std::string& request, const Options* options = nullptr) {
     return state_.left.calls > 0 && make({Action::Call, caller}, options, 0, &request);
   }
+  /// Returns the next request of the caller's story or workload, or null if that has ended.
+  const std::string* next_request(Index caller) {
+    return request_of(state_, {Action::Call, caller});
+  }
   /// While this is set, the checks do not see the steps of applications. That may hide a violation,
   /// but cannot cause one unless have_checks_memory().
   bool skips_checks = false;
   bool have_checks_memory() const { return invariants_.have_memory(); }
   /// Shows the checks the current state, if they have skipped it. The final checks do so too.
   void run_skipped_checks();
+  bool takes_first_options = false;  ///< No choice is random.
   void seed_choices(std::uint64_t seed) { random_ = sim::SeededRandom(seed); }
   /// Returns whether many invented calls in a row have changed nothing, as when each workflow has
   /// been started. A few further ones are worth trying after each other step.

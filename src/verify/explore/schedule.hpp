@@ -71,7 +71,8 @@ struct Step {
   /// Of a parsed line: its text together with what looks like a comment or like padding, longest
   /// first. Files of release 0.3.0 do not escape those.
   std::vector<std::string> readings{};
-  /// An application's reply to a call, on one line. Only a traced Execution and a file provide it.
+  /// An application's reply to a call, on one line. A file provides it, and so does an Execution
+  /// that is traced or that varies a story.
   std::string reply{};
 };
 

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
-#include <span>
+#include <map>
+#include <string>
+#include <tuple>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -34,6 +36,8 @@ constexpr int kDeliveriesMax = 500;
 constexpr std::size_t kStageStepsMax = 200'000;
 constexpr std::uint64_t kShortFuelDivisor = 20;
 constexpr int kStepsPerStoryCall = 20;
+/// Each walk draws from this range how often a timer of an application may recur.
+constexpr double kPeriodsMin = 6, kPeriodsMax = 25;
 
 /// Returns 0 unless the caller has a story.
 int story_length(const Model& model, Index caller) {
@@ -75,8 +79,8 @@ class Walker : Random {
     for (; step_ < steps && !execution_.violation() && should_continue(); ++step_) {
       if (is_overloaded(execution_)) return;
       sort_moves();
-      if (execution_.are_calls_idle() && model_.has_only_applications() &&
-          moves_.size() == calls_.size())
+      if (model_.has_only_applications() && moves_.size() == calls_.size() &&
+          (calls_.empty() || execution_.are_calls_idle()))
         return;
       if (!arrivals_.empty() && !chance(interruption_))
         arrive();
@@ -119,12 +123,34 @@ class Walker : Random {
         if (isolated_[execution_.channel_of(id)]) execution_.make({Action::Lose, id});
     for (auto* each : {&moves_, &arrivals_, &timers_, &calls_, &late_attempts_}) each->clear();
     execution_.add_moves(moves_);
+    std::erase_if(moves_, [this](const Move& each) { return !may_fire(each); });
     for (const Move& move : moves_) {
       if (move.action == Action::Timer) timers_.push_back(move);
       if (move.action == Action::Call) calls_.push_back(move);
       if (move.action == Action::LateAttempt) late_attempts_.push_back(move);
       if (is_arrival(move)) arrivals_.push_back(move);
     }
+  }
+
+  /// Returns how often an application's timer has fired for any entity, because a chain of timers
+  /// may go from one to the next. Returns null for any other move, and if timers have a bound.
+  int* firings_of(const Move& move) {
+    if (move.action != Action::Timer || execution_.state().left.timers != kUnbounded)
+      return nullptr;
+    const ApplicationProcess* const application = execution_.process(move.subject).application();
+    if (!application) return nullptr;
+    const ApplicationProcess::Item& timer = *application->state().moves().at(move.timer);
+    return &firings_[{move.subject, timer.entity.type, timer.name}];
+  }
+
+  bool may_fire(const Move& move) {
+    const int* const firings = firings_of(move);
+    return !firings || *firings < periods_;
+  }
+
+  void fire(const Move& move) {
+    if (int* const firings = firings_of(move)) ++*firings;
+    execution_.make(move);
   }
 
   /// Returns whether the network makes this move by itself: a due delivery or a session change.
@@ -172,7 +198,9 @@ class Walker : Random {
                              wait_,
                              execution_.state().is_old ? upgrade_ : 0};
     const std::size_t kind = weighted(weights);
-    if (kind == 0) execution_.make(timers_in_order_ ? *execution_.next_timer() : any(timers_));
+    if (kind == 0)
+      fire(timers_in_order_ && may_fire(*execution_.next_timer()) ? *execution_.next_timer()
+                                                                  : any(timers_));
     if (kind == 1) execution_.make(any(calls_));
     if (kind == 2) change_isolation();
     if (kind == 3) execution_.make({Action::Restart, restart_victim()});
@@ -231,8 +259,11 @@ class Walker : Random {
   // A walk draws only from its shortest jumps, because one long jump lets everything expire.
   const std::size_t jump_choices_ =
       model_.has_applications() ? 1 + below(model_.walked_jumps.size()) : 0;
+  const int periods_ =
+      model_.has_applications() ? static_cast<int>(log_uniform(kPeriodsMin, kPeriodsMax)) : 0;
 
   int step_ = 0;
+  std::map<std::tuple<Index, std::string, std::string>, int> firings_;  // by agent, type and method
   std::unordered_map<MessageId, double> due_;  // the step from which each may arrive
   std::vector<bool> isolated_;                 // by channel
   bool isolation_loses_ = false;               // If false, isolation only delays messages.
@@ -258,29 +289,45 @@ bool has_failing_check(Execution& execution, FinalChecks checks) {
 }
 
 struct Stages {
-  Trial first;
-  Trial last;
+  Trial trial;
   bool has_called = false;
 };
 
 /// Settles for more and more stages, until the checks hold.
-Stages run_stages(const Model& model, const Schedule& schedule, int stages_max,
+Stages run_stages(const Model& model, const Schedule& schedule, int stages_max, bool skips_checks,
                   FinalChecks checks) {
   const std::uint64_t fuel = model.fuel / (stages_max < kSettleStages ? kShortFuelDivisor : 1);
-  Trial first;
-  for (int stages = 1;; stages = more_stages(model, stages)) {
-    Execution execution(model, schedule.seed);
-    for (const Step& step : schedule.steps) execution.take(step);
-    Trial trial = conclude(execution, schedule.settles ? stages : 0, checks, fuel);
-    if (stages == 1) first = trial;
+  Schedule called;  // the last run, up to its last call
+  const auto run = [&](const Schedule& before, int stages) {
+    Execution execution(model, before.seed);
+    execution.skips_checks = skips_checks;
+    for (const Step& step : before.steps) execution.take(step);
+    execution.run_skipped_checks();
+    Trial trial = conclude(execution, before.settles ? stages : 0, checks, fuel);
+    called = execution.schedule();
+    while (called.steps.size() > trial.schedule.steps.size() &&
+           called.steps.back().action != Action::Call)
+      called.steps.pop_back();
+    return trial;
+  };
+  const auto fails_final_check = [](const Trial& trial) {
+    return trial.violation && trial.schedule.settles && !trial.is_endless;
+  };
+  const Trial first = run(schedule, 1);
+  Trial trial = first;
+  for (int stages = more_stages(model, 1); fails_final_check(trial) && stages <= stages_max;
+       ++stages) {
+    trial = run(schedule, stages);
     trial.recurrence = first.recurrence;
-    if (trial.violation && trial.schedule.settles && !trial.is_endless && stages < stages_max &&
-        more_stages(model, stages) <= stages_max)
-      continue;
-    const auto added = std::span(execution.schedule().steps).subspan(trial.schedule.steps.size());
-    return {std::move(first), std::move(trial),
-            std::ranges::count(added, Action::Call, &Step::action) > 0};
   }
+  const bool has_called = called.steps.size() > trial.schedule.steps.size();
+  if (!model.has_only_applications() || !fails_final_check(trial)) return {trial, has_called};
+  // Further calls that have not helped would bury the cause in the report.
+  if (!has_called || sim::is_same_check(*first.violation, *trial.violation))
+    return {first, has_called};
+  // The later stages give timers only one lap, which may end while another check fails for a
+  // moment.
+  return {run(Schedule(called), 1), has_called};
 }
 
 }  // namespace
@@ -289,13 +336,14 @@ int more_stages(const Model& model, int stages) {
   return stages > 0 && model.has_only_applications() ? kSettleStages : stages + 1;
 }
 
-void settle(Execution& execution, int stages, FinalChecks checks, std::uint64_t fuel) {
+void settle(Execution& execution, int stages, FinalChecks checks, std::uint64_t fuel,
+            entities::Timers timers) {
   const Model& model = execution.model();
-  const auto settle_applications = [&](entities::Timers timers) {
+  const auto settle_applications = [&](entities::Timers which) {
     bool has_moved = false;
     for (Index agent = 0; agent < model.agents.size(); ++agent)
       if (model.agents[agent].handlers)
-        has_moved |= settle_application(execution, agent, timers, checks, fuel);
+        has_moved |= settle_application(execution, agent, which, checks, fuel);
     return has_moved;
   };
   const auto drain = [&] {
@@ -323,7 +371,7 @@ void settle(Execution& execution, int stages, FinalChecks checks, std::uint64_t 
     // The first stage alone has shown that more timers do not help.
     const bool is_repeated = model.has_only_applications() && stages > 1;
     if (number == 0 || stage.calls > 0)
-      settle_applications(is_repeated ? entities::Timers::ForOneLap : entities::Timers::All);
+      settle_applications(is_repeated ? entities::Timers::ForOneLap : timers);
     if (is_repeated && stage.calls > 0 && !has_failing_check(execution, checks)) return;
     if (model.has_only_applications()) continue;
     const base::Duration until = execution.state().now + stage.time;
@@ -336,27 +384,26 @@ void settle(Execution& execution, int stages, FinalChecks checks, std::uint64_t 
   }
 }
 
-Trial run_schedule(const Model& model, const Schedule& schedule, int stages_max) {
-  const auto [first, trial, has_called] = run_stages(model, schedule, stages_max, FinalChecks::All);
-  // A default workload never ends, so its further calls would bury the cause in the report.
-  if (trial.violation && has_called && model.has_only_applications() && first.violation &&
-      sim::is_same_check(*first.violation, *trial.violation))
-    return first;
+Trial run_schedule(const Model& model, const Schedule& schedule, int stages_max,
+                   bool skips_checks) {
+  const auto run = [&](FinalChecks checks) {
+    return run_stages(model, schedule, stages_max, skips_checks, checks);
+  };
+  const auto [trial, has_called] = run(FinalChecks::All);
   if (trial.violation || !has_called) return trial;
   if (std::ranges::any_of(model.agents, [](const Actor& each) {
         return each.handlers && each.handlers->has_default_workload;
       })) {
     // Calls that nobody has asked for do not count as a repair, unless a check allows them.
-    Trial uninvented =
-        run_stages(model, schedule, stages_max, FinalChecks::UndeclaredWithWorkloads).last;
+    Trial uninvented = run(FinalChecks::UndeclaredWithWorkloads).trial;
     if (uninvented.violation) return uninvented;
   }
   if (model.coverage.needed_calls.empty() && stages_max == kSettleStages) {
-    Trial undeclared = run_stages(model, schedule, stages_max, FinalChecks::Undeclared).last;
+    Trial undeclared = run(FinalChecks::Undeclared).trial;
     if (!undeclared.schedule.settles) return undeclared;  // an invariant has failed on the way
     model.coverage.needed_calls = undeclared.violation.value_or("");
   }
-  const Trial strict = run_stages(model, schedule, stages_max, FinalChecks::ForbiddingCalls).last;
+  const Trial strict = run(FinalChecks::ForbiddingCalls).trial;
   return strict.violation ? strict : trial;
 }
 
@@ -369,11 +416,10 @@ void take_random_steps(Execution& execution, std::uint64_t seed,
 Trial run_final_checks(Execution& execution) {
   execution.lift_bounds();
   const Model& model = execution.model();
-  model.is_concluding = true;
+  const Concluding concluding(model);
   Trial trial = conclude(execution, 1, FinalChecks::All, model.fuel);
   if (trial.violation && trial.schedule.settles && !trial.is_endless)
     trial = run_schedule(model, trial.schedule);
-  model.is_concluding = false;
   return trial;
 }
 

@@ -20,6 +20,7 @@ struct Trial {
   FinalChecks checks = FinalChecks::All;  ///< the final checks that were selected
   bool is_endless = false;                ///< Settling was abandoned.
   std::string recurrence{};               ///< as in Execution
+  bool is_unrolled = false;  ///< The schedule includes the settling that causes the violation.
 };
 
 /// Settling has stages: the first only reconnects and delivers, and later ones add more and more
@@ -27,7 +28,8 @@ struct Trial {
 /// settles by its own rule (agents/entities/check/settle.hpp) in the first stage, and after those
 /// calls.
 inline constexpr int kSettleStages = 8;
-void settle(Execution& execution, int stages, FinalChecks checks, std::uint64_t fuel);
+void settle(Execution& execution, int stages, FinalChecks checks, std::uint64_t fuel,
+            entities::Timers timers = entities::Timers::All);
 /// Returns the next number of stages that can make a difference.
 int more_stages(const Model& model, int stages);
 
@@ -35,7 +37,9 @@ int more_stages(const Model& model, int stages);
 /// the first `stages_max` stages of settling; since it can run only once, the schedule is replayed
 /// for each stage. If the checks hold only after further calls, those that forbid such calls are
 /// run again without any. With fewer than all stages, applications also get less fuel.
-Trial run_schedule(const Model& model, const Schedule& schedule, int stages_max = kSettleStages);
+/// With `skips_checks`, their invariants see only the state after the last step.
+Trial run_schedule(const Model& model, const Schedule& schedule, int stages_max = kSettleStages,
+                   bool skips_checks = false);
 
 /// Starts the agents if necessary, and takes random steps up to the length of a walk, or until
 /// `should_continue` returns false.

@@ -194,6 +194,11 @@ void Workers::stop(bool is_urgent) {
   for (std::size_t i = 0; i < children_.size(); ++i) counters_[i].stop = true;
 }
 
+void Workers::cancel(bool is_urgent) {
+  stop(is_urgent);
+  for (std::size_t i = 0; i < children_.size(); ++i) counters_[i].cancel = true;
+}
+
 std::optional<Workers::Result> Workers::next(const std::function<void()>& tick) {
   while (!std::ranges::all_of(children_, &Child::has_ended)) {
     const std::uint64_t number = number_++;

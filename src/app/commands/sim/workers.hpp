@@ -23,7 +23,9 @@ struct alignas(64) WorkerCounters {
   std::atomic<std::uint64_t> states;           ///< of a search
   std::atomic<std::uint64_t> examined;         ///< see explore::SearchResult; 0 if it has no value
   std::atomic<std::uint32_t> growing_channel;  ///< see explore::SearchResult
-  std::atomic<bool> stop;                      ///< written by the parent
+  // The parent writes these two.
+  std::atomic<bool> stop;
+  std::atomic<bool> cancel;  ///< Even work that is owed a verdict should end.
 };
 
 struct Tasks {
@@ -55,6 +57,8 @@ class Workers {
   /// Asks the workers to exit after their current tasks. If `is_urgent`, one that hangs is killed
   /// after a second.
   void stop(bool is_urgent = false);
+  /// Like stop(), but also asks the workers to give up their current tasks.
+  void cancel(bool is_urgent);
   const WorkerCounters& first_counters() const { return *counters_; }
 
   /// Returns the name of the tasks for which this process reruns its parent's command, if it does.

@@ -25,6 +25,9 @@ constexpr std::size_t kShownStepsMax = 12;
 /// The steps before a failure become part of its schedule, unless there are more than these.
 constexpr std::size_t kListedStepsMax = 200;
 constexpr std::size_t kLoopNameBytesMax = 200;
+/// A check takes time in proportion to the state, which a recurring timer may enlarge at each step.
+/// So after the listed steps, the checks see about this many entities for each step.
+constexpr std::size_t kCheckedEntitiesPerStep = 16;
 
 class LiveApplication final : public entities::Settleable {
  public:
@@ -51,7 +54,10 @@ class LiveApplication final : public entities::Settleable {
     // The later steps of a long chain are not worth a second run.
     Handlers& code = *execution_.model().agents[agent_].handlers;
     code.runs_twice = steps_ <= kListedStepsMax;
+    const bool skipped =
+        std::exchange(execution_.skips_checks, execution_.skips_checks || !is_checked());
     const bool is_made = execution_.make({next.action, agent_, positions_[index]});
+    execution_.skips_checks = skipped;
     code.runs_twice = true;
     if (!is_made || execution_.violation()) return std::nullopt;
     Taken taken = process_.application()->taken();
@@ -68,6 +74,9 @@ class LiveApplication final : public entities::Settleable {
   std::size_t backlog() override { return process_.application()->state().backlog(); }
   std::uint64_t digest() override { return process_.application()->state().digest(); }
   bool passes_final_checks() override {
+    return (!failing_check || is_checked()) && run_final_checks();
+  }
+  bool run_final_checks() {
     const auto before =
         std::exchange(failing_check, execution_.failing_final_check(agent_, checks_));
     return !failing_check || (failing_check != before && never_passes(*failing_check));
@@ -78,8 +87,9 @@ class LiveApplication final : public entities::Settleable {
     Demand found{.causes = 0};
     for (const Step& step : execution_.schedule().steps) {
       found.causes += step.action == Action::Call || step.action == Action::Timer ? 1 : 0;
-      if (step.action == Action::Call && (model.has_default_workload(step.subject) ||
-                                          model.has_default_workload(step.subject, true)))
+      if (step.action == Action::Call &&
+          (model.is_second_caller(step.subject) || model.has_default_workload(step.subject) ||
+           model.has_default_workload(step.subject, true)))
         found.largest_invented = std::max(
             found.largest_invented,
             entities::largest_number_in(step.text, model.agents[agent_].handlers->schema()));
@@ -95,10 +105,19 @@ class LiveApplication final : public entities::Settleable {
   std::optional<std::string> failing_check;
 
  private:
+  /// The sample is random, because a regular one could keep missing one phase of a loop.
+  bool is_checked() {
+    const std::size_t entities =
+        process_.application()->state().items(entities::ApplicationState::Kind::Entity).size();
+    return steps_ <= kListedStepsMax || entities <= kCheckedEntitiesPerStep ||
+           sample_.below(entities) < kCheckedEntitiesPerStep || execution_.have_checks_memory();
+  }
+
   Execution& execution_;
   const Index agent_;
   const FinalChecks checks_;
   const Process& process_;
+  sim::SeededRandom sample_{1};
   std::vector<std::uint32_t> positions_;  // of pending(), in Process::timers()
   std::size_t steps_ = 0;
 };
@@ -147,7 +166,13 @@ class Settling {
 
   void judge(const entities::Settled& settled) {
     using End = entities::Settled::End;
-    if (settled.end == End::Endless) {
+    // The sample may have left out the last state.
+    if (settled.steps > kListedStepsMax && !execution_.skips_checks)
+      execution_.run_skipped_checks();
+    if (settled.end == End::Recurring && application_.failing_check &&
+        settled.steps > kListedStepsMax)
+      application_.run_final_checks();
+    if (settled.end == End::Endless && !execution_.violation()) {
       fail_in_loop(model_.agents[agent_].name + ": " +
                    settled.endless_text(application_.last_work));
     } else if (settled.end == End::Unjudged) {
@@ -161,14 +186,14 @@ class Settling {
       const Livelock* const earlier = known(*application_.failing_check);
       execution_.recurrence = earlier ? earlier->recurrence : settled.recurring_text();
       // With other agents, the check may yet pass, in a state that one lap does not reach.
-      if (model_.agents.size() == 1)
+      if (model_.agents.size() == 1 && !execution_.takes_first_options)
         model_.coverage.livelocks[key(*application_.failing_check)] = {.recurrence =
                                                                            execution_.recurrence};
     }
   }
 
   void fail_in_loop(const std::string& violation) {
-    model_.coverage.livelocks[key(selection())] = {violation};
+    if (!execution_.takes_first_options) model_.coverage.livelocks[key(selection())] = {violation};
     execution_.abandon(violation, application_.shown_events);
   }
 
