@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "verify/explore/application/settling.hpp"
+#include "verify/explore/application/unrolled.hpp"
 #include "verify/sim/shrinker.hpp"
 
 namespace ovid::explore {
@@ -14,6 +16,8 @@ namespace {
 
 /// Passes whose cost is quadratic wait for a schedule of at most this length.
 constexpr std::size_t kShortSteps = 60;
+/// An application's steps cost more, and most of them go together with their cause.
+constexpr std::size_t kShortApplicationSteps = 20;
 /// Limits the steps of all attempts to shrink one example. Every successful exploration pays this
 /// cost, so the limit is small.
 constexpr std::size_t kExampleStepsMax = 20'000;
@@ -21,7 +25,8 @@ constexpr std::uint64_t kQuietFuel = 1000;
 
 class Shrinker {
  public:
-  using Test = std::function<Trial(const Schedule&)>;
+  /// Only a trial with fewer steps than the second argument is of use.
+  using Test = std::function<Trial(const Schedule&, std::size_t)>;
   Shrinker(Test test, Trial failure, const std::function<bool()>& should_continue, std::size_t kept)
       : test_(std::move(test)),
         should_continue_(should_continue),
@@ -31,6 +36,7 @@ class Shrinker {
   Trial run(std::size_t short_steps = kShortSteps) && {
     for (std::size_t before = 0; std::exchange(before, size()) != size();) {
       remove_kinds();
+      remove_faults();
       remove_runs();
       if (size() == before && size() <= short_steps) remove_pairs();
       if (size() == before && size() <= short_steps) move_steps();
@@ -43,7 +49,7 @@ class Shrinker {
 
   bool attempt(std::vector<Step> steps) {
     if (steps.size() > size() || !should_continue_()) return false;
-    Trial trial = test_({best_.schedule.seed, std::move(steps), best_.schedule.settles});
+    Trial trial = test_({best_.schedule.seed, std::move(steps), best_.schedule.settles}, size());
     if (!trial.violation || trial.schedule.steps.size() >= size()) return false;
     best_ = std::move(trial);
     return true;
@@ -67,6 +73,18 @@ class Shrinker {
     for (const Action action : {Action::Lose, Action::Disconnect, Action::Restart, Action::Crash,
                                 Action::Wait, Action::LateAttempt, Action::Call})
       remove([&](std::size_t, const Step& step) { return step.action == action; });
+  }
+
+  /// The first option of an attempt has no fault, and so needs no retry or compensation.
+  void remove_faults() {
+    for (std::size_t i = size(); i-- > kept_;) {
+      std::vector<Step> steps = best_.schedule.steps;
+      if (i >= size() || steps[i].action != Action::EndTask ||
+          std::ranges::all_of(steps[i].choices, std::logical_not()))
+        continue;
+      steps[i].choices.clear();
+      attempt(std::move(steps));
+    }
   }
 
   void remove_runs() {
@@ -108,7 +126,7 @@ std::vector<std::size_t> scripted_calls(const Model& model, const Schedule& sche
     const Step& step = schedule.steps[i];
     is_old &= step.action != Action::Upgrade;
     if (step.action == Action::Call && model.agents[model.callers[step.subject]].handlers &&
-        !model.has_default_workload(step.subject, is_old))
+        !model.has_default_workload(step.subject, is_old) && !model.is_second_caller(step.subject))
       positions.push_back(i);
   }
   return positions;
@@ -164,17 +182,43 @@ bool is_same_violation(const Trial& one, const Trial& other) {
          sim::is_same_check(one.violation.value_or(""), other.violation.value_or(""));
 }
 
+/// Returns whether the invariants of applications may skip steps of a schedule like this one.
+bool may_skip_checks(const Model& model, const Schedule& schedule) {
+  if (!model.has_only_applications()) return false;
+  Execution execution(model, schedule.seed);
+  execution.take_all(schedule);
+  return !execution.have_checks_memory();
+}
+
 /// A check may rely on a workload's earlier calls, so their absence could cause another failure.
 /// Hence the first pass skips none. The second skips one only if the violation stays the same, and
 /// still needs a race if it did.
 Trial shrink_in_stages(const Model& model, Trial failure, int stages_max,
                        const std::function<bool()>& should_continue, std::size_t kept) {
+  // With fewer than all stages, the caller confirms the result.
+  const bool skips_checks = stages_max < kSettleStages && may_skip_checks(model, failure.schedule);
+  // The steps of settling count as much as the others, and may have the cause of the failure.
+  const std::optional<Unrolled> unrolled = unroll_settling(model, failure);
+  const Trial original = failure;
+  if (unrolled) failure.schedule = unrolled->cause();
+  const auto run = [&](const Schedule& schedule, std::size_t size_limit) {
+    if (!unrolled || !schedule.settles)
+      return run_schedule(model, schedule, stages_max, skips_checks);
+    const std::optional<Unrolled> whole = unroll_settling(model, {.schedule = schedule,
+
+                                                                  .checks = original.checks,
+                                                                  .is_unrolled = true});
+    if (!whole || whole->length >= size_limit) return Trial();
+    Trial trial = run_schedule(model, whole->cause(), stages_max, skips_checks);
+    trial.is_unrolled = true;
+    return trial;
+  };
   Scripts scripts = scripts_of(model, failure.schedule);
   bool may_skip = false;
   bool needs_race = false;
-  const auto test = [&](const Schedule& each) {
+  const auto test = [&](const Schedule& each, std::size_t size_limit) {
     if (!follows(scripts_of(model, each), scripts, may_skip)) return Trial();
-    Trial trial = run_schedule(model, each, stages_max);
+    Trial trial = run(each, size_limit);
     const bool is_other = may_skip && trial.violation &&
                           (!is_same_violation(trial, failure) ||
                            (needs_race && fails_without_races(model, trial.schedule)));
@@ -191,7 +235,9 @@ Trial shrink_in_stages(const Model& model, Trial failure, int stages_max,
     scripts = scripts_of(model, failure.schedule);
     needs_race = !fails_without_races(model, failure.schedule);
   }
-  return Shrinker(test, failure, should_continue, kept).run();
+  failure = Shrinker(test, failure, should_continue, kept)
+                .run(model.has_only_applications() ? kShortApplicationSteps : kShortSteps);
+  return unrolled && failure.schedule.steps.size() == unrolled->length ? original : failure;
 }
 
 }  // namespace
@@ -213,8 +259,9 @@ Trial shrink(const Model& model, const Trial& failure, const std::function<bool(
   for (const int stages_max : {2, 4, 6, 7, kSettleStages}) {
     // An application has no stages between the first and the last.
     if (model.has_only_applications() && stages_max != 2 && stages_max != kSettleStages) continue;
-    Trial trial = run_schedule(
-        model, shrink_in_stages(model, failure, stages_max, should_continue, kept).schedule);
+    const Trial shorter = shrink_in_stages(model, failure, stages_max, should_continue, kept);
+    Trial trial = run_schedule(model, shorter.schedule);
+    trial.is_unrolled = shorter.is_unrolled;
     if (trial.violation) return trial;
   }
   return failure;
@@ -222,7 +269,7 @@ Trial shrink(const Model& model, const Trial& failure, const std::function<bool(
 
 Schedule shrink_example(const Model& model, const Schedule& example, const std::string& name) {
   std::size_t steps = 0;
-  const auto test = [&](const Schedule& schedule) {
+  const auto test = [&](const Schedule& schedule, std::size_t /*size_limit*/) {
     model.watch_sometimes();
     Execution execution(model, schedule.seed);
     for (const Step& step : schedule.steps) {
@@ -233,7 +280,7 @@ Schedule shrink_example(const Model& model, const Schedule& example, const std::
     return Trial{schedule};
   };
   return Shrinker(
-             test, test(example), [&] { return steps < kExampleStepsMax; }, 1)
+             test, test(example, 0), [&] { return steps < kExampleStepsMax; }, 1)
       .run()
       .schedule;
 }

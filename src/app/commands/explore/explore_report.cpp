@@ -6,8 +6,11 @@
 #include <filesystem>
 #include <map>
 #include <memory>
+#include <ranges>
 #include <set>
+#include <string_view>
 #include <system_error>
+#include <utility>
 #include <vector>
 
 #include <fmt/format.h>
@@ -26,8 +29,10 @@
 #include "platform/os/invocation.hpp"
 #include "platform/os/temporary.hpp"
 #include "verify/explore/application/settling.hpp"
+#include "verify/explore/application/unrolled.hpp"
 #include "verify/explore/search.hpp"
 #include "verify/explore/shrink.hpp"
+#include "verify/sim/shrinker.hpp"
 
 namespace ovid::app {
 namespace {
@@ -35,7 +40,8 @@ namespace {
 /// A report has at most so many lines from the start of a trace, and from its end.
 constexpr std::size_t kHeadLines = 100;
 constexpr std::size_t kTailLines = 200;
-constexpr std::size_t kLoopTailLines = 30;  ///< if the end repeats itself
+constexpr std::size_t kLoopTailLines = 30;        ///< if the end repeats itself
+constexpr std::string_view kUnnumbered = "    ";  ///< in place of a step's number
 constexpr std::size_t kReportedLineBytesMax = 300;
 constexpr std::size_t kExampleNameBytesMax = 80;
 
@@ -47,7 +53,10 @@ struct Traced {
 
 /// Settles only as long as it takes to fail in the same way, because the rest shows nothing new.
 Traced trace_failure(const explore::Model& model, const explore::Trial& failure) {
+  const std::optional<explore::Unrolled> found =
+      failure.violation ? explore::unroll_settling(model, failure) : std::nullopt;
   for (int stages = 0;; stages = explore::more_stages(model, stages)) {
+    const explore::Unrolled* const unrolled = found && stages == 0 ? &*found : nullptr;
     auto execution = std::make_unique<explore::Execution>(model, failure.schedule.seed, true);
     const bool is_stuck = failure.schedule.cycle == failure.schedule.steps.size();
     execution->take_all(is_stuck ? explore::Schedule{.steps = failure.schedule.steps}
@@ -60,13 +69,17 @@ Traced trace_failure(const explore::Model& model, const explore::Trial& failure)
     if (failure.schedule.cycle) execution->fail(failure.violation.value_or(""), {});
     Traced traced{nullptr, execution->schedule(), execution->early_timer()};
     traced.schedule.settles = failure.schedule.settles;
-    if (failure.schedule.settles) {
+    if (unrolled)
+      for (const explore::Step& step :
+           unrolled->schedule.steps | std::views::drop(traced.schedule.steps.size()))
+        execution->take(step);
+    else if (failure.schedule.settles)
       explore::settle(*execution, stages, failure.checks, model.fuel);
-      execution->finish(failure.checks);
-    }
-    if (failure.schedule.settles && !explore::reproduces(*execution, failure) &&
-        stages < explore::kSettleStages)
-      continue;
+    if (failure.schedule.settles) execution->finish(failure.checks);
+    const bool is_alike =
+        unrolled ? sim::is_same_check(execution->violation().value_or(""), *failure.violation)
+                 : explore::reproduces(*execution, failure);
+    if (failure.schedule.settles && !is_alike && stages < explore::kSettleStages) continue;
     traced.execution = std::move(execution);
     return traced;
   }
@@ -83,10 +96,28 @@ std::vector<observe::AgentEvent> without_initial_fields(std::vector<observe::Age
   return events;
 }
 
-/// Returns the indented lines of a trace, without the middle of a long one.
+/// Shortens a trace by `excess` lines that are not the first of their step, from the end of its
+/// head on. Returns false, and changes nothing, if that would reach the last `kept` lines.
+bool omit_effects(std::vector<std::string>& lines, std::size_t excess, std::size_t kept) {
+  std::vector<std::string> shorter(lines.begin(), lines.begin() + kHeadLines);
+  shorter.emplace_back("... some steps follow without their effects, which the recording has ...");
+  for (std::size_t i = kHeadLines; i < lines.size(); ++i) {
+    if (excess > 0 && i + kept >= lines.size()) return false;
+    if (excess > 0 && lines[i].starts_with(kUnnumbered))
+      --excess;
+    else
+      shorter.push_back(lines[i]);
+  }
+  lines = std::move(shorter);
+  return true;
+}
+
+/// Returns the indented lines of a trace. A long one loses the effects of its middle steps, and a
+/// very long one those steps too.
 std::string abridged_trace(const explore::Execution& execution, std::size_t tail_lines) {
   std::vector<std::string> lines = observe::trace_of(without_initial_fields(execution.events()));
-  if (lines.size() > kHeadLines + tail_lines + 1) {
+  if (lines.size() > kHeadLines + tail_lines + 1 &&
+      !omit_effects(lines, lines.size() - kHeadLines - tail_lines, tail_lines / 4)) {
     lines[kHeadLines] = fmt::format("... {} more lines, which the recording has ...",
                                     lines.size() - kHeadLines - tail_lines);
     lines.erase(lines.begin() + kHeadLines + 1,
@@ -397,6 +428,20 @@ std::string refused_story_calls(const explore::Coverage& coverage) {
     for (const auto& [position, call] : covered.story.calls)
       if (call.is_made && !call.has_succeeded)
         lines += fmt::format("{} ({})\n", call.text("the story"), label);
+  return lines;
+}
+
+std::string uncancelled_workflows(const explore::Model& model, const explore::Coverage& coverage) {
+  std::string lines;
+  for (const explore::Actor& each : model.agents) {
+    if (each.callers.empty() || !model.story_of(each.callers.front())) continue;
+    const std::vector<std::string> names =
+        covered_by(*each.handlers, coverage).uncancelled_workflows(each.handlers->schema());
+    if (!names.empty())
+      lines += fmt::format("never cancelled: {}{} ({})\n", fmt::join(names, ", "),
+                           model.varies ? "" : "; any client can cancel a workflow, as --vary does",
+                           each.name);
+  }
   return lines;
 }
 

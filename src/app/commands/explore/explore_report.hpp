@@ -52,6 +52,8 @@ entities::HandlerCount count_handlers(const explore::Model& model,
                                       const explore::Coverage& coverage);
 /// Returns lines for the summary that name the calls of stories that were always refused.
 std::string refused_story_calls(const explore::Coverage& coverage);
+/// Returns lines for the summary that name the workflows which a story has never cancelled.
+std::string uncancelled_workflows(const explore::Model& model, const explore::Coverage& coverage);
 /// Returns the lines, without their ends, that name what the applications have not run.
 std::vector<std::string> coverage_gaps(const explore::Model& model,
                                        const explore::Coverage& coverage);
