@@ -39,7 +39,8 @@ FiniteCalls finite_calls_of(const Model& model, std::uint64_t seed) {
   if (!model.followed.empty()) return found;
   std::optional<Execution> execution;
   std::set<Index> called;
-  for (Index caller = 0; caller < model.callers.size(); ++caller) {
+  for (Index caller = 0; caller < model.callers.size() && !model.is_second_caller(caller);
+       ++caller) {
     const bool has_story = model.story_of(caller) != nullptr;
     std::optional<std::uint32_t> count;
     if (has_story || (model.reduces && model.agents[model.callers[caller]].handlers)) {

@@ -1,6 +1,7 @@
 #include "verify/explore/guide.hpp"
 
 #include <algorithm>
+#include <limits>
 #include <utility>
 
 #include "verify/explore/rounds.hpp"
@@ -23,12 +24,13 @@ constexpr double kFromStart = 0.02;
 constexpr double kWithRandomSteps = 0.1;
 constexpr double kWithFinalChecks = 0.1;
 /// Neither walks nor rollouts are the faster strategy for all bugs.
-constexpr std::int64_t kGuidedShareMin = 3;
+constexpr double kGuidedShareMin = 3;
 constexpr std::size_t kAgentTables = std::tuple_size_v<Features>;
 
 // The remaining constants are for applications.
 /// Rollouts get this share once a quarter of them find a new feature.
-constexpr std::int64_t kGuidedShareMax = 50;
+constexpr double kGuidedShareMax = 50;
+constexpr double kAveragedRollouts = 50;
 constexpr int kSampledBranches = 8;
 constexpr int kSampledEntriesOfBranch = 4;
 constexpr std::uint64_t kBranchUsesPerPick = 4;
@@ -39,6 +41,11 @@ constexpr double kWithRepeatedSteps = 0.1;
 /// Up to this share, the invariants run after every step. A larger share buys steps but no further
 /// checks, except in states with a new feature.
 constexpr double kCheckedShare = 5;
+// With variations, this fraction of the rollouts starts on the plain path of the stories. These
+// fractions of those start before the first call, and go on to the end.
+constexpr double kFromStory = 0.3;
+constexpr double kFromStartOfStory = 0.2;
+constexpr double kToEndOfStory = 0.5;
 
 }  // namespace
 
@@ -64,30 +71,53 @@ class Guide::Rollout {
     execution_.skips_checks = guide_.may_skip_checks_ && !execution_.have_checks_memory();
     repeat_new_steps(random_.chance(kWithRepeatedSteps));
     end_ = from_.depth + static_cast<std::uint32_t>(random_.log_uniform(3, 24));
+    // A variation may show only in a much later call of the story.
+    if (guide_.story_ && from_.path == guide_.story_->path && random_.chance(kToEndOfStory))
+      end_ += guide_.story_->depth - from_.depth;
     replay();
-    take_application_steps(execution_, random_.next(), guide_.generators_,
-                           [&] { return reached_.depth < end_; });
+    if (model_.varies && !guide_.story_) {
+      depth_max_ = std::numeric_limits<std::uint32_t>::max();
+      follow_stories(execution_);
+      guide_.story_ = reached_;
+    } else {
+      take_application_steps(execution_, random_.next(), guide_.sources_,
+                             [&] { return reached_.depth < end_; });
+    }
     execution_.run_skipped_checks();
     const bool has_skipped = execution_.skips_checks;
-    if (guide_.checked_fraction_ >= 1) execution_.skips_checks = false;
-    ++guide_.recent_rollouts_;
-    guide_.recent_discoveries_ += has_discovered_ ? 1 : 0;
-    // Settling takes long if timers recur, so it gets no more steps than the rollouts do.
-    guide_.settling_steps_due_ += static_cast<std::int64_t>(reached_.depth) - from_.depth;
-    auto failure = conclude(execution_.violation() || guide_.settling_steps_due_ > 0);
-    guide_.settling_steps_due_ -=
-        static_cast<std::int64_t>(execution_.schedule().steps.size() - reached_.length);
+    if (checked_fraction_ >= 1) execution_.skips_checks = false;
+    guide_.discovery_rate_ +=
+        ((has_discovered_ ? 1 : 0) - guide_.discovery_rate_) / kAveragedRollouts;
+    double& due = earn_settling_steps();
+    auto failure = conclude(execution_.violation() || due > 0);
+    due -= static_cast<double>(execution_.schedule().steps.size() - reached_.length);
     if (!has_skipped) return failure;
     guide_.may_skip_checks_ = !failure && !execution_.have_checks_memory();
     if (!failure) return std::nullopt;
     // A check may have failed earlier, or only because it has missed a step.
-    model_.is_concluding = true;
+    const Concluding concluding(model_);
     Trial checked = run_schedule(model_, failure->schedule);
-    model_.is_concluding = false;
     return checked.violation ? std::optional(std::move(checked)) : std::nullopt;
   }
 
  private:
+  /// Settling takes long if timers recur, so it gets no more steps than the rollouts do. Each final
+  /// check has an equal share for the runs in which it fails before settling, which are the
+  /// likeliest to fail after it. Returns the steps that are due to this run.
+  double& earn_settling_steps() {
+    std::string failing;
+    for (Index agent = 0; agent < model_.agents.size() && failing.empty(); ++agent)
+      if (const ApplicationProcess* const application = execution_.process(agent).application();
+          application && application->state().backlog() == 0 && !execution_.violation() &&
+          !execution_.state().is_old && !execution_.have_checks_memory())
+        failing = execution_.failing_final_check(agent, FinalChecks::All).value_or("");
+    std::map<std::string, double>& all = guide_.settling_steps_due_;
+    double& own = all[failing];
+    for (auto& [check, due] : all)
+      due += static_cast<double>(reached_.depth - from_.depth) / static_cast<double>(all.size());
+    return own;
+  }
+
   void repeat_new_steps(bool on) const {
     for (const Actor& each : model_.agents)
       if (each.handlers) each.handlers->repeats_new_steps = on;
@@ -107,19 +137,19 @@ class Guide::Rollout {
   void follow(const Move& move) {
     if (const Options& options = execution_.choices().options(); !options.empty())
       path_->choices[reached_.length] = options;
-    if (move.action == Action::Call &&
-        model_.has_default_workload(move.subject, execution_.state().is_old))
-      path_->requests[reached_.length] = execution_.schedule().steps.back().text;
+    if (const Step& step = execution_.schedule().steps.back();
+        move.action == Action::Call && step.id == 0)
+      path_->requests[reached_.length] = step.text;
     path_->moves.push_back(move);
     ++reached_.length;
     if (move.action == Action::Lose) return;
     ++reached_.depth;
     reached_.cost += move.action == Action::Restart ? 1 + kRestartCost : 1;
     if (reached_.length <= from_.length || execution_.violation()) return;
-    const bool is_new = reached_.depth <= kGuidedDepthMax &&
-                        (is_of_application_ ? record_step(move) : record_state());
+    const bool is_new =
+        reached_.depth <= depth_max_ && (is_of_application_ ? record_step(move) : record_state());
     has_discovered_ |= is_new;
-    if (execution_.skips_checks && (is_new || random_.chance(guide_.checked_fraction_)))
+    if (execution_.skips_checks && (is_new || random_.chance(checked_fraction_)))
       execution_.run_skipped_checks();
   }
 
@@ -162,23 +192,29 @@ class Guide::Rollout {
   Execution execution_{model_, path_->seed, false, guide_.bounds_};
   Prefix reached_{path_};
   std::uint32_t end_ = from_.depth + kRolloutSteps;
+  std::uint32_t depth_max_ = kGuidedDepthMax + (guide_.story_ ? guide_.story_->depth : 0);
+  const double checked_fraction_ =
+      kCheckedShare / guide_.share();  // of the steps without a new feature
   bool has_discovered_ = false;
 };
 
 Guide::Guide(const Model& model, std::uint64_t seed, const Bounds& bounds)
     : model_(model), bounds_(bounds), random_(seed ^ 0x6775696465) {
-  for (const Actor& actor : model.agents)
-    for (const Handlers* code : {actor.handlers.get(), actor.previous.get()})
-      if (code && code->has_default_workload)
-        generators_.try_emplace(code, code->schema(), shapes_, random_.next());
+  const auto generator_of = [&](Handlers* code) -> CallGenerator& {
+    return sources_.generators.try_emplace(code, *code, shapes_, random_.next()).first->second;
+  };
+  for (Index agent = 0; agent < model.agents.size(); ++agent) {
+    const Actor& actor = model.agents[agent];
+    for (Handlers* code : {actor.handlers.get(), actor.previous.get()})
+      if (code && code->has_default_workload) generator_of(code);
+    if (!model.varies || actor.callers.empty() || !model.story_of(actor.callers.front())) continue;
+    CallGenerator& generator = generator_of(actor.handlers.get());
+    sources_.variations.try_emplace(actor.callers.front(), model, agent, generator, random_.next());
+  }
 }
 
-std::int64_t Guide::take_share() {
-  const std::int64_t earned = 4 * kGuidedShareMax * std::exchange(recent_discoveries_, 0) /
-                              (std::exchange(recent_rollouts_, 0) + 1);
-  const std::int64_t share = std::clamp(earned, kGuidedShareMin, kGuidedShareMax);
-  checked_fraction_ = std::min(1.0, kCheckedShare / static_cast<double>(share));
-  return share;
+double Guide::share() const {
+  return std::clamp(4 * kGuidedShareMax * discovery_rate_, kGuidedShareMin, kGuidedShareMax);
 }
 
 Guide::Table& Guide::table_of(std::uint64_t branch) {
@@ -207,8 +243,13 @@ Guide::Prefix Guide::pick(bool of_application) {
   for (Table& table : tables_)
     if (table.entries.size() > kEntriesMax / tables_.size())
       table = {{}, {}, table.uses, table.is_of_branch};
+  if (of_application && story_ && story_->length > 0 && random_.chance(kFromStory)) {
+    const std::uint32_t length =
+        random_.chance(kFromStartOfStory) ? 1 : 1 + random_.below(story_->length);
+    return {story_->path, length, length, length};
+  }
   std::vector<Entry>& entries = pick_table(of_application).entries;
-  if (entries.empty() || random_.chance(kFromStart))
+  if (entries.empty() || random_.chance(kFromStart) || (model_.varies && !story_))
     return {std::make_shared<Path>(Path{random_.next() >> 40})};
   const auto score = [&](const Entry* entry) {
     return (entry->uses + 1) * entry->prefix.cost * (of_application ? 1 : entry->prefix.cost);

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <unordered_map>
@@ -26,9 +27,9 @@ class Guide {
   Guide(const Model& model, std::uint64_t seed, const Bounds& bounds);
   Guide(const Guide&) = delete;
 
-  /// Returns how many steps the next rollouts should get for each step of a random walk. That is
-  /// more if those since the last call have kept finding new features of an application.
-  std::int64_t take_share();
+  /// Returns how many steps the rollouts should get for each step of a random walk. That is more
+  /// while they keep finding new features of an application.
+  double share() const;
   /// Runs one rollout, and returns its trial if it found a violation.
   std::optional<Trial> roll_out();
 
@@ -71,16 +72,15 @@ class Guide {
   Random random_;
   FeatureReader reader_;
   EntityShapes shapes_;
-  CallGenerators generators_;
+  CallSources sources_;
+  std::optional<Prefix> story_;  // the plain path of the stories, if they are varied
   /// One for each kind of Features, followed by one for each branch of an application.
   std::vector<Table> tables_{std::tuple_size_v<Features>};
   std::unordered_map<std::uint64_t, std::size_t> branches_;  // their positions in tables_
   std::uint64_t rollouts_ = 0;
-  // These count rollouts of applications since take_share().
-  std::int64_t recent_rollouts_ = 0;
-  std::int64_t recent_discoveries_ = 0;
-  std::int64_t settling_steps_due_ = 0;
-  double checked_fraction_ = 1;  // of the steps of applications that have no new feature
+  double discovery_rate_ = 0;  // a moving average over the rollouts of applications
+  /// By the final check that fails at the end of a rollout, or else under the empty name.
+  std::map<std::string, double> settling_steps_due_;
   bool may_skip_checks_ = true;  // until a check fails, or turns out to have a memory
 };
 

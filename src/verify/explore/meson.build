@@ -11,6 +11,7 @@ explore_files = files(
   'application/repeated_steps.cpp',
   'application/settling.cpp',
   'application/story_states.cpp',
+  'application/story_variations.cpp',
   'application/unrolled.cpp',
   'application/worker_checks.cpp',
   'beam.cpp',

@@ -6,8 +6,10 @@
 #include <limits>
 #include <system_error>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include "app/commands/sim/report.hpp"
@@ -21,6 +23,7 @@ constexpr std::uint64_t kRepeatedWalks = 32;  ///< one in so many runs twice
 /// The work that the searches of an application get, as they raise their bounds.
 constexpr std::uint64_t kDeepeningWork = 6'000'000;
 constexpr double kSearchShareMin = 0.4;
+constexpr std::uint32_t kAdvisedTimers = 2;
 
 std::uint64_t resident_bytes() {
   std::uint64_t pages = 0;
@@ -73,8 +76,9 @@ explore::Bounds bounds_or(const ExploreOptions& options, explore::Bounds bounds)
 }
 
 /// Returns the share of its time that a search gets before walks. If its invented calls reach few
-/// of the handlers, guided rollouts make better use of the rest.
+/// of the handlers, or if a story is varied, guided rollouts make better use of the rest.
 double useful_share(const explore::Model& model) {
+  if (model.varies) return kSearchShareMin;
   entities::HandlerCount count;
   for (const explore::Actor& each : model.agents)
     if (each.handlers && each.handlers->has_default_workload)
@@ -82,6 +86,23 @@ double useful_share(const explore::Model& model) {
   const double missed =
       count.all == 0 ? 0 : static_cast<double>(count.ineffective) / static_cast<double>(count.all);
   return std::max(1 - missed, kSearchShareMin);
+}
+
+/// Returns a line for the summary of an application's search that has not finished.
+std::string bounds_to_set(const explore::Model& model, const explore::SearchResult& result) {
+  std::vector<std::pair<std::string, std::uint32_t>> bounds;
+  if (result.has_fired_timer)
+    bounds.emplace_back("timers", std::min(result.bounds.timers / 2, kAdvisedTimers));
+  if (result.has_jumps && result.bounds.jumps > 0) bounds.emplace_back("jumps", 0);
+  if (model.uses_fakes() && model.attempts > 1) bounds.emplace_back("attempts", 1);
+  if (result.bounds.calls > 1) bounds.emplace_back("calls", result.bounds.calls / 2);
+  if (bounds.empty()) bounds.emplace_back("depth", result.depth / 2 + 1);
+  std::vector<std::string> options;
+  for (const auto& [name, value] : bounds) options.push_back(fmt::format("--{} {}", name, value));
+  return fmt::format("to let the search finish, set {} (Python: {}={}){}{}", options.front(),
+                     bounds.front().first, bounds.front().second,
+                     options.size() > 1 ? "; if that is not enough, add " : "",
+                     fmt::join(options.begin() + 1, options.end(), " or "));
 }
 
 /// Decides when a search must stop. A search with leads-to checks stops a little before each limit,
@@ -143,7 +164,8 @@ explore::Bounds walk_bounds(const ExploreOptions& options) {
 void ExploreTasks::count_steps(WorkerCounters& counters, bool may_stop) {
   model_.on_step = [this, &counters, may_stop] {
     counters.beats.fetch_add(1, std::memory_order_relaxed);
-    if (may_stop && counters.stop && !model_.is_concluding) throw explore::Stop();
+    is_unsettled_ |= model_.is_concluding && counters.cancel;
+    if (model_.is_concluding ? is_unsettled_ : may_stop && counters.stop) throw explore::Stop();
   };
 }
 
@@ -155,6 +177,7 @@ std::string ExploreTasks::encoded(ExploreFindings findings) {
   // The total falls when a program exits.
   findings.delayed_ms = delayed_ms_ - std::min(delayed_before, delayed_ms_);
   findings.coverage = model_.coverage;
+  findings.is_unsettled = is_unsettled_;
   model_.coverage.examples.clear();
   return cluster::encode(findings);
 }
@@ -191,6 +214,9 @@ std::string ExploreTasks::search(std::uint64_t seed, double seconds, WorkerCount
         fmt::format("channels keep growing, up to {} messages; bound them with --in-flight 2 "
                     "(Python: in_flight=2) or more",
                     result.growing_channel));
+  if (options_.exhaustive && result.is_at_limit && !counters.stop &&
+      model_.has_only_applications() && model_.followed.empty())
+    result.remarks.try_emplace(bounds_to_set(model_, result));
   ExploreFindings findings{result.counterexample ? text_of(model_, *result.counterexample) : "",
                            result.depth,
                            result.constrained,
@@ -228,18 +254,18 @@ void ExploreTasks::walk_and_roll_out(std::uint64_t seed, WorkerCounters& counter
   const std::uint64_t before = counters.beats;
   const auto new_steps = [&] {
     const std::uint64_t known = std::exchange(findings.steps, counters.beats - before);
-    return static_cast<std::int64_t>(findings.steps - known);
+    return static_cast<double>(findings.steps - known);
   };
   const explore::Trial trial = explore::walk(model_, seed, bounds);
   if (trial.violation)
     findings.schedule = text_of(model_, trial.schedule);
   else if (walks_++ % kRepeatedWalks == 0)
     findings.is_nondeterministic = explore::walk(model_, seed, bounds).digest != trial.digest;
-  guided_steps_due_ += guide_->take_share() * new_steps();
-  for (; guided_steps_due_ > 0 && !findings.failed() && !counters.stop; ++findings.rollouts) {
+  unmatched_steps_ += new_steps();
+  for (; unmatched_steps_ > 0 && !findings.failed() && !counters.stop; ++findings.rollouts) {
     if (const auto failure = guide_->roll_out())
       findings.schedule = text_of(model_, failure->schedule);
-    guided_steps_due_ -= new_steps();
+    unmatched_steps_ -= new_steps() / guide_->share();
   }
 }
 

@@ -160,10 +160,13 @@ cluster::Step ApplicationProcess::upgrade(agent::StepTime time, cluster::Chooser
   return std::move(turn.step);
 }
 
-ApplicationProcess::Effect ApplicationProcess::try_call(const entities::Call& call,
+ApplicationProcess::DryRun ApplicationProcess::try_call(const entities::Call& call,
                                                         base::Duration now) const {
   using End = entities::Outcome::End;
-  const auto event = std::get<entities::Event>(entities::event_of(call, code().schema()));
+  const auto resolved = entities::event_of(call, code().schema());
+  if (const auto* const rejection = std::get_if<entities::Reply>(&resolved))
+    return {.refusal = rejection->text};
+  const auto& event = std::get<entities::Event>(resolved);
   ApplicationProcess scratch = *this;
   sim::SeededRandom random(seed_ + next_sequence_);
   Choices choices;
@@ -172,13 +175,16 @@ ApplicationProcess::Effect ApplicationProcess::try_call(const entities::Call& ca
   const auto before =
       scratch.forgets(turn, event) ? std::nullopt : state_.state_for(event, nullptr);
   const entities::Outcome outcome = code().run(event, before, turn);
-  if (outcome.end != End::Returned || event.cause == entities::Event::Cause::Query)
-    return outcome.end == End::Failed ? Effect::Fails : Effect::None;
-  if (!outcome.sends.empty() || !outcome.tasks.empty()) return Effect::StartsWork;
+  DryRun run{outcome.end == End::Failed ? Effect::Fails : Effect::None,
+             entities::refusal_in(code().schema(), event, outcome),
+             outcome.end == End::Returned ? outcome.text : ""};
+  if (outcome.end != End::Returned || event.cause == entities::Event::Cause::Query) return run;
   const bool is_unchanged = before && before->json == outcome.state && !outcome.deletes &&
                             outcome.timers.empty() && outcome.cancellations.empty() &&
                             outcome.table_changes.empty();
-  return is_unchanged ? Effect::OnlyReturns : Effect::ChangesState;
+  run.effect = is_unchanged ? Effect::OnlyReturns : Effect::ChangesState;
+  if (!outcome.sends.empty() || !outcome.tasks.empty()) run.effect = Effect::StartsWork;
+  return run;
 }
 
 void ApplicationProcess::load(entities::ApplicationState state, bool is_old) {

@@ -7,6 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -56,8 +57,13 @@ class ApplicationProcess {
   /// Returns the branch of the last step.
   const Branch& branch() const { return branch_; }
   enum class Effect : std::uint8_t { None, OnlyReturns, ChangesState, StartsWork, Fails };
+  struct DryRun {
+    Effect effect = Effect::None;
+    std::optional<std::string> refusal{};  ///< as in entities::refusal_in()
+    std::string result{};                  ///< empty unless the handler has returned
+  };
   /// Runs the handler of a public method or a query, and discards its outcome.
-  Effect try_call(const entities::Call& call, base::Duration now) const;
+  DryRun try_call(const entities::Call& call, base::Duration now) const;
   /// The calls so far count only if checks read them, and deadlines only `with_deadlines`.
   std::string comparable_state(bool with_deadlines) const;
 

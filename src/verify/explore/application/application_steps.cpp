@@ -5,6 +5,7 @@
 #include <span>
 #include <string>
 #include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "verify/explore/application/settling.hpp"
@@ -15,16 +16,21 @@ namespace {
 constexpr std::size_t kRepeatedCallsMax = 3;
 /// After its last call, a rollout takes at most this many messages and tasks.
 constexpr int kDrainedStepsMax = 20;
+constexpr int kPlainStepsPerCallMax = 100;
 
 class ApplicationSteps : Random {
  public:
-  ApplicationSteps(Execution& execution, std::uint64_t seed, CallGenerators& generators)
-      : Random(seed), execution_(execution), model_(execution.model()), generators_(generators) {}
+  ApplicationSteps(Execution& execution, std::uint64_t seed, CallSources& sources)
+      : Random(seed), execution_(execution), model_(execution.model()), sources_(sources) {}
 
   void run(const std::function<bool()>& should_continue) {
     execution_.seed_choices(next());
     execution_.make({Action::Start});
-    for (auto& [code, generator] : generators_) generator.begin();
+    for (auto& [code, generator] : sources_.generators) generator.begin();
+    for (auto& [caller, variations] : sources_.variations) {
+      variations.begin(execution_);
+      if (chance(0.5)) variations.vary(execution_);
+    }
     // The prefix ends in a rare situation, which may be the only moment for a race.
     sort_moves(chance(0.25) ? 1 : delay_);
     if (chance(0.5)) interrupt(0.4);
@@ -50,7 +56,7 @@ class ApplicationSteps : Random {
         if (pending[i].may_fire)
           list_for(pending[i], delay).push_back({pending[i].action, agent, i});
       for (const Index caller : model_.agents[agent].callers)
-        calls_.push_back({Action::Call, caller});
+        if (!model_.is_second_caller(caller)) calls_.push_back({Action::Call, caller});
     }
   }
 
@@ -81,11 +87,17 @@ class ApplicationSteps : Random {
 
   bool make(const Move& move) {
     const State& state = execution_.state();
-    if (move.action != Action::Call || !model_.has_default_workload(move.subject, state.is_old))
-      return execution_.make(move);
+    if (move.action != Action::Call) {
+      const Options first;
+      return execution_.make(move, chance(first_options_) ? &first : nullptr);
+    }
+    if (!model_.has_default_workload(move.subject, state.is_old))
+      return sources_.variations.contains(move.subject)
+                 ? sources_.variations.at(move.subject).call(execution_)
+                 : execution_.make(move);
     if (state.left.calls == 0) return false;
     const Index agent = model_.callers[move.subject];
-    const auto request = generators_.at(model_.agents[agent].code(state.is_old))
+    const auto request = sources_.generators.at(model_.agents[agent].code(state.is_old))
                              .draw(*execution_.process(agent).application(), state.now);
     if (!request) return false;
     const entities::ApplicationState& application =
@@ -109,12 +121,14 @@ class ApplicationSteps : Random {
 
   Execution& execution_;
   const Model& model_;
-  CallGenerators& generators_;
+  CallSources& sources_;
 
   // Probabilities.
   const double interruption_ = log_uniform(0.03, 0.6);
   const double delay_ = fault_rate(0.05, 0.4);
   const double repetition_ = fault_rate(0.15, 0.7);
+  // Most faults and failures of a task end a scenario, and the first option of a choice has none.
+  const double first_options_ = chance(0.6) ? 1 - log_uniform(0.1, 0.6) : 0;
   const double wait_ = fault_rate(0.02, 0.4);
   const double upgrade_ = log_uniform(0.05, 0.5);
   // These weights choose the kind of an interruption; a call has weight 1.
@@ -129,9 +143,28 @@ class ApplicationSteps : Random {
 
 }  // namespace
 
-void take_application_steps(Execution& execution, std::uint64_t seed, CallGenerators& generators,
+void take_application_steps(Execution& execution, std::uint64_t seed, CallSources& sources,
                             const std::function<bool()>& should_continue) {
-  ApplicationSteps(execution, seed, generators).run(should_continue);
+  ApplicationSteps(execution, seed, sources).run(should_continue);
+}
+
+void follow_stories(Execution& execution) {
+  const Model& model = execution.model();
+  const Options first;
+  execution.make({Action::Start});
+  execution.make({Action::Upgrade});
+  for (Index caller = 0; caller < model.callers.size(); ++caller)
+    while (model.story_of(caller) && execution.make({Action::Call, caller}, &first))
+      for (int left = kPlainStepsPerCallMax; left > 0; --left) {
+        const std::vector<Timer>& pending = execution.process(model.callers[caller]).timers();
+        const auto oldest = std::ranges::min_element(pending, {}, [](const Timer& each) {
+          return std::pair(!is_work(each.action), each.id.value);
+        });
+        if (oldest == pending.end() || !is_work(oldest->action)) break;
+        execution.make({oldest->action, model.callers[caller],
+                        static_cast<std::uint32_t>(oldest - pending.begin())},
+                       &first);
+      }
 }
 
 }  // namespace ovid::explore

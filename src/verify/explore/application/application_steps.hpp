@@ -7,16 +7,23 @@
 #include <functional>
 #include <map>
 
-#include "verify/explore/application/call_generator.hpp"
+#include "verify/explore/application/story_variations.hpp"
 
 namespace ovid::explore {
 
-/// It has one for each release without a workload.
-using CallGenerators = std::map<const Handlers*, CallGenerator>;
+/// What makes the calls of rollouts that no workload or story has.
+struct CallSources {
+  /// There is one for each release without a workload, and for each story that is varied.
+  std::map<const Handlers*, CallGenerator> generators;
+  std::map<Index, StoryVariations> variations;  ///< by the story's caller
+};
 
 /// Starts the agents if necessary, and takes steps of the applications until `should_continue`
 /// returns false or they stay idle.
-void take_application_steps(Execution& execution, std::uint64_t seed, CallGenerators& generators,
+void take_application_steps(Execution& execution, std::uint64_t seed, CallSources& sources,
                             const std::function<bool()>& should_continue);
+/// Starts the agents, and takes the plain path of the stories: each call waits for the work of the
+/// previous one, and no attempt has a fault.
+void follow_stories(Execution& execution);
 
 }  // namespace ovid::explore

@@ -50,28 +50,52 @@ void CallGenerator::begin() {
 }
 
 std::optional<std::string> CallGenerator::draw(const ApplicationProcess& application,
-                                               base::Duration now) {
+                                               base::Duration now,
+                                               std::span<const entities::Call> examples) {
+  examples_ = examples;
   list_candidates(application);
-  const bool is_untried = chance(kUntriedCalls);
+  // A test with a story warns of each call that is rejected.
+  const bool is_untried = examples.empty() && chance(kUntriedCalls);
   for (int tried = 0; tried < kTriedCandidatesMax; ++tried) {
     const std::size_t position = weighted(weights_);
     if (position == candidates_.size()) break;
     weights_[position] = 0;
     chosen_ = candidates_[position];
     const auto [type, method, entity] = chosen_;
-    entities::Call call{{type->name, entity ? entity->entity.key : unused_key(*type)},
-                        method->name};
+    const std::string key = entity ? entity->entity.key : unused_key(*type);
     for (int i = 0; i < kTriesPerCandidate; ++i) {
       is_retry_ = i > 0;
-      call.arguments = arguments_(*method);
+      entities::Call call{{type->name, key}, method->name, draw_arguments()};
       if (is_untried) return text_of(call);
-      const CallEffect effect = application.try_call(call, now);
+      const CallEffect effect = try_call(call, application, now);
       learn(effect);
       if (effect == CallEffect::OnlyReturns ? chance(kIdleCalls) : effect != CallEffect::None)
         return text_of(call);
     }
   }
   return std::nullopt;
+}
+
+std::string CallGenerator::draw_arguments() {
+  std::vector<std::string> given;
+  for (const entities::Call& each : examples_)
+    if (each.entity.type == chosen_.type->name && each.method == chosen_.method->name)
+      given.push_back(each.arguments);
+  return !given.empty() && !is_retry_ && chance(0.5) ? any(given) : arguments_(*chosen_.method);
+}
+
+CallEffect CallGenerator::try_call(entities::Call& call, const ApplicationProcess& application,
+                                   base::Duration now) {
+  const entities::Call plain = call;
+  call = formats_.mostly_formatted(plain, [this](std::uint64_t bound) { return below(bound); });
+  const ApplicationProcess::DryRun run = application.try_call(call, now);
+  const auto refusal_of = [&](const entities::Call& each) {
+    return application.try_call(each, now).refusal;
+  };
+  if (call != formats_.formatted(plain) || !formats_.learn(plain, run.refusal, refusal_of))
+    return run.effect;
+  call = formats_.formatted(plain);
+  return application.try_call(call, now).effect;
 }
 
 void CallGenerator::learn(ApplicationProcess::Effect effect) {
@@ -136,6 +160,10 @@ void CallGenerator::add_candidates(const entities::Schema::Type& type,
 }
 
 std::string CallGenerator::unused_key(const entities::Schema::Type& type) {
+  for (const entities::Call& each : examples_)
+    if (each.entity.type == type.name && !each.entity.key.empty() &&
+        !state_->state_of({type.stored_name, each.entity.key}) && chance(0.7))
+      return each.entity.key;
   if (chance(0.15))
     if (const auto stored = nlohmann::json::parse(
             stored_value(entities::plain_name(type.name), false), nullptr, false);
@@ -147,11 +175,26 @@ std::string CallGenerator::unused_key(const entities::Schema::Type& type) {
 }
 
 std::string CallGenerator::suggest(std::string_view name, bool is_number) {
+  if (!examples_.empty() && chance(is_number ? 0.4 : 0.6))
+    if (std::string given = example_value(name, is_number); !given.empty()) return given;
   if (chance(is_retry_ ? 0.5 : varied_values_)) return {};
   if (is_retry_ || chance(is_number ? 0.2 : 0.7))
     if (std::string stored = stored_value(name, is_number); !stored.empty()) return stored;
   if (is_number) return std::to_string(1 + below(3));
   return nlohmann::json(entities::kWorkloadKeys.at(chance(other_keys_) ? 1 : 0)).dump();
+}
+
+/// Prefers a value with a similar name.
+std::string CallGenerator::example_value(std::string_view name, bool is_number) {
+  std::string found;
+  double total = 0;
+  for (const entities::Call& example : examples_)
+    for (const entities::Scalar& each : values_of(example)) {
+      if (is_number ? !each.is_number() : !each.is_string() || each.json == R"("")") continue;
+      const double weight = resembles(name, each.name) ? kSimilarNameWeight : kUnlikelyValue;
+      if (chance(weight / (total += weight))) found = each.json;
+    }
+  return found;
 }
 
 /// Prefers a value with a similar name, and then one of the called entity.

@@ -1,10 +1,11 @@
 #pragma once
 
-// Invents the calls of guided rollouts for an application without a workload. It takes keys and
-// arguments from the entities that exist, and learns which methods take effect in which states.
+// Invents calls for guided rollouts. It takes keys and arguments from the entities that exist, and
+// learns which methods take effect in which states.
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -17,17 +18,19 @@
 
 namespace ovid::explore {
 
-/// Serves one release of one application. It borrows the schema and the shapes.
+/// Serves one release of one application. It borrows the code and the shapes.
 class CallGenerator : Random {
  public:
-  CallGenerator(const entities::Schema& schema, EntityShapes& shapes, std::uint64_t seed)
-      : Random(seed), schema_(schema), shapes_(shapes) {}
+  CallGenerator(Handlers& code, EntityShapes& shapes, std::uint64_t seed)
+      : Random(seed), schema_(code.schema()), shapes_(shapes), formats_(code.formats()) {}
   CallGenerator(const CallGenerator&) = delete;
 
   /// Draws the rates of the next rollout.
   void begin();
-  /// Returns a request that most likely takes effect, or nullopt if it has found none.
-  std::optional<std::string> draw(const ApplicationProcess& application, base::Duration now);
+  /// Returns a request that most likely takes effect, or nullopt if it has found none. It prefers
+  /// the values of `examples`, whose keys may be empty.
+  std::optional<std::string> draw(const ApplicationProcess& application, base::Duration now,
+                                  std::span<const entities::Call> examples = {});
 
  private:
   using Method = entities::Schema::Method;
@@ -49,14 +52,20 @@ class CallGenerator : Random {
   void list_candidates(const ApplicationProcess& application);
   void add_candidates(const entities::Schema::Type& type, const ApplicationProcess::Item* entity,
                       double weight);
+  /// Gives the call its formats, and returns its effect.
+  ApplicationProcess::Effect try_call(entities::Call& call, const ApplicationProcess& application,
+                                      base::Duration now);
   void learn(ApplicationProcess::Effect effect);
+  std::string draw_arguments();
   std::string unused_key(const entities::Schema::Type& type);
   /// Implements entities::Suggestion.
   std::string suggest(std::string_view name, bool is_number);
   std::string stored_value(std::string_view name, bool is_number);
+  std::string example_value(std::string_view name, bool is_number);
 
   const entities::Schema& schema_;
   EntityShapes& shapes_;
+  entities::StringFormats formats_;
   std::unordered_map<const Method*, History> histories_;
   entities::ArgumentSource arguments_;
   // These two probabilities and the exponent last for a rollout.
@@ -66,6 +75,7 @@ class CallGenerator : Random {
 
   // These last for one draw().
   const entities::ApplicationState* state_ = nullptr;
+  std::span<const entities::Call> examples_;
   std::vector<Candidate> candidates_;
   std::vector<double> weights_;
   Candidate chosen_;
