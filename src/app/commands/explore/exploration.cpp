@@ -19,6 +19,7 @@
 #include "platform/os/interruption.hpp"
 #include "replication/cluster/layout/codec.hpp"
 #include "verify/explore/application/settling.hpp"
+#include "verify/explore/application/unrolled.hpp"
 #include "verify/explore/search.hpp"
 #include "verify/explore/shrink.hpp"
 
@@ -32,6 +33,11 @@ constexpr double kApplicationSearchShare = 0.5;
 constexpr double kShrinkSecondsMax = 60;
 /// The report of a livelock is due at twice the time limit, so its shrinking ends at this multiple.
 constexpr double kLivelockTimeFactor = 1.7;
+/// A run that is still settling at the time limit may be a livelock. It gets as long again for its
+/// verdict, and at least this.
+constexpr double kOvertimeSecondsMin = 5;
+/// After Ctrl-C, a shorter counterexample gets this long to be confirmed.
+constexpr double kInterruptedShrinkSeconds = 1;
 constexpr double kBusyShare = 0.3;
 constexpr int kInterruptedStatus = 130;
 
@@ -87,7 +93,8 @@ class Exploration {
         interpreter && options_.strict)
       if (const std::string text = interpreter->unimported_checks(); !text.empty())
         report_.warn(base::warning("unlisted-check", text));
-    return report_pass(checks + refused_story_calls(coverage_));
+    return report_pass(checks + refused_story_calls(coverage_) +
+                       uncancelled_workflows(model_, coverage_));
   }
 
   Searched search_for_failure() {
@@ -158,7 +165,7 @@ class Exploration {
   std::string advice_on_calls() const {
     bool has_only_stories = true;
     for (explore::Index each = 0; each < model_.callers.size(); ++each)
-      has_only_stories &= model_.story_of(each) != nullptr;
+      has_only_stories &= model_.story_of(each) != nullptr || model_.is_second_caller(each);
     if (model_.callers.empty() ||
         (options_.calls < 0 && (has_only_stories || (!options_.exhaustive && options_.walks != 0))))
       return {};
@@ -171,7 +178,8 @@ class Exploration {
     if (!model_.callers.empty()) parts.push_back(fmt::format("--calls {}", search.calls));
     bool has_workload = false;
     for (explore::Index each = 0; each < model_.callers.size(); ++each)
-      has_workload |= !model_.has_default_workload(each) && model_.story_of(each) == nullptr;
+      has_workload |= !model_.has_default_workload(each) && !model_.is_second_caller(each) &&
+                      model_.story_of(each) == nullptr;
     if (has_workload && model_.followed.empty())
       parts.push_back(fmt::format("--callers {}", options_.callers));
     if (search.timers) parts.push_back(fmt::format("--timers {}", *search.timers));
@@ -205,7 +213,7 @@ class Exploration {
     const std::atomic<std::uint64_t>& states = worker.first_counters().states;
     const auto result = worker.next([&] {
       show_progress(search_progress(worker.first_counters()) + overtime_note());
-      if (interruption_.happened()) worker.stop(true);
+      cancel_if_due(worker);
     });
     progress_.reset();
     if (!result) return true;
@@ -251,8 +259,8 @@ class Exploration {
                        interpreter_of(options_.kinds), true});
       const auto tick = [&] {
         show_progress(figures() + overtime_note());
-        if (interruption_.happened() || clock_.seconds() >= seconds_)
-          workers.stop(interruption_.happened());
+        if (clock_.seconds() >= seconds_) workers.stop();
+        cancel_if_due(workers);
       };
       while (!findings.failed() && (result = workers.next(tick)) && result->problem.empty()) {
         findings = add(*result);
@@ -278,8 +286,20 @@ class Exploration {
     return report_.fail(fmt::format("seed {}", seed), result->problem) == 0;
   }
 
+  void cancel_if_due(Workers& workers) {
+    const bool is_overdue = clock_.seconds() - seconds_ >= std::max(seconds_, kOvertimeSecondsMin);
+    if (interruption_.happened() || (is_overdue && model_.has_applications()))
+      workers.cancel(interruption_.happened());
+  }
+
   ExploreFindings add(const Workers::Result& result) {
     auto findings = cluster::decode<ExploreFindings>(result.output).value();
+    if (findings.is_unsettled && !interruption_.happened())
+      coverage_.warnings.insert(
+          base::warning(explore::kUnjudgedWarning,
+                        "a run skipped the final checks, because its work had not ended long after "
+                        "the time limit; "
+                        "it may be a livelock, so give more --seconds or less --fuel"));
     coverage_.add(findings.coverage);
     delayed_ms_ += findings.delayed_ms;
     model_.coverage.warnings = coverage_.warnings;
@@ -298,12 +318,16 @@ class Exploration {
   explore::Trial shrunk(const explore::Trial& failure) {
     const Stopwatch shrinking;
     double seconds = kShrinkSecondsMax;
+    double deadline = std::numeric_limits<double>::max();
     if (explore::has_settled_long(failure)) {
       seconds = std::min(seconds, seconds_ * (kLivelockTimeFactor / 2) - clock_.seconds() / 2);
-      model_.on_step = [&] {
-        if (shrinking.seconds() >= 2 * seconds || interruption_.happened()) throw explore::Stop();
-      };
+      deadline = 2 * seconds;
     }
+    model_.on_step = [&] {
+      if (interruption_.happened())
+        deadline = std::min(deadline, shrinking.seconds() + kInterruptedShrinkSeconds);
+      if (shrinking.seconds() >= deadline) throw explore::Stop();
+    };
     explore::Trial result = failure;
     try {
       result = explore::shrink(model_, failure, [&] {
@@ -341,11 +365,14 @@ class Exploration {
       return false;
     }
     has_violation_ = true;
-    const std::size_t found_steps = failure.schedule.steps.size();
+    const std::size_t scheduled_steps = failure.schedule.steps.size();
+    const std::optional<explore::Unrolled> found = explore::unroll_settling(model_, failure);
     const bool is_shortest =
         !walk && model_.followed.empty() && !explore::has_scripted_calls(model_, failure.schedule);
     if (!is_shortest && !failure.schedule.cycle) failure = shrunk(failure);
-    const std::string origin = walk || failure.schedule.steps.size() < found_steps
+    // Shrinking may have turned steps of settling into steps of the schedule.
+    const std::size_t found_steps = found ? found->length : scheduled_steps;
+    const std::string origin = walk || failure.schedule.steps.size() != scheduled_steps
                                    ? fmt::format("shrunk from {}", found_steps)
                                : is_shortest ? "breadth-first"
                                              : "from the search";
@@ -358,7 +385,6 @@ class Exploration {
     return false;
   }
 
-  /// The time limit does not interrupt settling, because that would drop its verdict.
   std::string overtime_note() const {
     if (!model_.has_applications() || clock_.seconds() < seconds_ + 1) return {};
     return "; pending work has not ended yet, which may be a livelock (a lower --fuel decides "

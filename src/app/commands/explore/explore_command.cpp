@@ -43,6 +43,9 @@ explore::Releases prepare_upgrade(config::Configuration& service, const ExploreO
 /// `saved` is the schedule to replay, if there is one.
 void configure(explore::Model& model, const ExploreOptions& options, const std::string& saved) {
   set_replaying(model, !options.replay.empty());
+  model.varies = options.vary;
+  // A saved schedule may come from a search with --vary.
+  if (model.varies || model.is_replay) model.add_second_callers();
   model.reduces = !options.unreduced;
   model.attempts = options.attempts > 0 ? static_cast<std::uint32_t>(options.attempts)
                                         : explore::attempts_in(saved).value_or(model.attempts);
@@ -61,6 +64,10 @@ int run_explore(ExploreOptions options) {
   if (!seed) return refuse_exploration("--seed " + options.seed + " is not a number of 64 bits");
   if (options.exhaustive && (options.walks >= 0 || !options.replay.empty()))
     return refuse_exploration("--exhaustive excludes --walks and --replay");
+  if (options.vary && (options.exhaustive || options.walks == 0 || options.default_workload))
+    return refuse_exploration(
+        "--vary varies a story in the random walks, so it excludes --exhaustive, --walks 0 and "
+        "--default-workload");
   if (options.serve && options.exhaustive)
     return refuse_exploration("--exhaustive excludes --serve");
   if (options.serve && options.json) return refuse_exploration("--json excludes --serve");
@@ -105,6 +112,10 @@ int run_explore(ExploreOptions options) {
         "--network unreliable, --restarts, --disconnects and --crashes do not apply to an "
         "application, because its entities cannot observe those faults; ovid sim injects them");
   configure(model, options, saved);
+  if (options.vary && (model.callers.empty() || !model.is_second_caller(static_cast<explore::Index>(
+                                                    model.callers.size() - 1))))
+    return refuse_exploration("--vary needs an application with a story, and " + options.file +
+                              " has none");
   std::variant<explore::Schedule, std::string> parsed = explore::Schedule{*seed, {explore::Step()}};
   if (!options.replay.empty()) parsed = explore::parse_schedule(model, saved);
   if (const auto* error = std::get_if<std::string>(&parsed))

@@ -31,6 +31,9 @@ void declare_for_applications(CLI::App& explore, ExploreOptions& options) {
            "with --replay, search other orders if the schedule no longer fits");
   add_flag(explore, "--default-workload", options.default_workload,
            "invent an application's calls, even if it has a story or a workload");
+  add_flag(explore, "--vary", options.vary,
+           "also search around an application's story: repeat its calls, use other keys and "
+           "numbers, cancel workflows, and invent calls with its values");
   add_flag(explore, "--unreduced", options.unreduced,
            "search an application without reductions, and without raising the bounds");
 }

@@ -33,6 +33,7 @@ struct ExploreOptions {
   bool ordered_timers = false;
   bool strict = false;
   bool default_workload = false;
+  bool vary = false;
   bool unreduced = false;
   std::string upgrade_from{};
   int depth = -1;

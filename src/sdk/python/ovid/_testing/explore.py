@@ -55,7 +55,7 @@ def explore(file: str | os.PathLike[str], *, network: str | None = None,
             upgrade_from: str | os.PathLike[str] | None = None, strict: bool = False,
             invariants: Iterable[Check] = (), workloads: Mapping[str, Workload] | None = None,
             replay: str | os.PathLike[str] | None = None,
-            preemptions: int | None = None, fuel: int | None = None,
+            preemptions: int | None = None, fuel: int | None = None, vary: bool = False,
             options: Iterable[str] = ()) -> Exploration:
     """Searches the schedules of a service's agents: breadth-first, and then by random walks.
 
@@ -71,6 +71,7 @@ def explore(file: str | os.PathLike[str], *, network: str | None = None,
         attempts: The most attempts of a task that uses fakes of outside services; 2 by default.
         preemptions: How often other steps may run between two calls of an attempt; 1 by default.
         fuel: About how many steps an application may take to finish its pending work.
+        vary: Lets the walks search around an application's story, with further calls.
         upgrade_from: The directory of the applications' previous code, with which each schedule
             then begins.
         strict: Fails if a handler, a task or an await never ran, or never succeeded. With
@@ -101,6 +102,7 @@ def explore(file: str | os.PathLike[str], *, network: str | None = None,
     arguments = [f"--{name}={value}" for name, value in given.items() if value is not None]
     arguments += ["--exhaustive"] * bool(exhaustive) + list(map(str, listed("options", options)))
     arguments += ["--ordered-timers"] * bool(ordered_timers) + ["--strict"] * bool(strict)
+    arguments += ["--vary"] * bool(vary)
     result = run_test("explore", file, arguments, invariants, workloads)
     search = result.get("search", {})
     return Exploration(

@@ -1,0 +1,171 @@
+"""Recurring timers keep no search from ending, and do not bury the cause of a failure."""
+import re
+import signal
+
+import ovid
+import pytest
+import support
+from searches import failure_of, start
+
+BILLING = """
+@ovid.task(timeout=10, fake=[True, False])
+def collect(task: ovid.Task) -> bool: ...
+
+class Invoice(ovid.Workflow):
+    async def settle(self) -> None:
+        for _ in range(3):
+            if await self.run(collect):
+                return
+            await self.sleep(86400)
+
+class Plan(ovid.Entity):
+    months: int = 0
+    credit: int = 0
+
+    @ovid.public
+    def renew(self) -> None:
+        self.months += 1
+        self.send(Invoice.settle, str(self.months))
+        self.after(30 * 86400, self.renew)
+
+    @ovid.public
+    def grant(self) -> None:
+        self.send(Plan.book, self.key, self.credit + 1)
+
+    def book(self, credit: int) -> None:
+        self.credit = credit if self.months else self.credit + 1
+
+    @ovid.query
+    def age(self) -> int:
+        return self.months
+
+@ovid.story
+def story(caller):
+    caller.call(Plan.renew, "a")
+    for _ in range(25):
+        caller.call(Plan.age, "a")
+    caller.call(Plan.grant, "a")
+    caller.call(Plan.grant, "a")
+"""
+CONSERVED = """
+@ovid.at_end
+def conserved(world):
+    assert world.entities(Plan)["a"].credit == len(world.calls_to(Plan.grant))
+"""
+WALKS = {"depth": 1, "walks": 10, "options": ["--jobs", "1"]}
+
+
+def watching(log, expression):
+    return f"""
+@ovid.invariant
+def watch(world):
+    with open({str(log)!r}, "a") as log:
+        print({expression}, file=log)
+"""
+
+
+def test_a_walk_fires_a_recurring_timer_for_several_periods_but_no_more(service, tmp_path):
+    log = tmp_path / "months"
+    # Settling never leaves an invoice's start pending while it fires a timer, but a walk does.
+    file = service(BILLING, watching(
+        log, 'world.entities(Plan)["a"].months * (len(world.messages(Invoice.settle)) > 1)'))
+    ovid.explore(file, **WALKS)
+    assert 6 <= max(map(int, log.read_text().split())) <= 60
+    ovid.explore(file, timers=1000, **WALKS)
+    assert max(map(int, log.read_text().split())) > 60
+
+
+@pytest.mark.parametrize("how", [{"seconds": 600}, WALKS], ids=["search", "walks"])
+def test_the_report_of_a_final_check_ends_with_its_cause(service, how):
+    report = str(failure_of(service(BILLING, CONSERVED), fuel=4000, **how))
+    assert int(re.search(r"counterexample, (\d+) steps", report)[1]) <= 12
+    assert report.count("book(1)\n") == 2 and "timers kept firing" in report
+
+
+def test_the_report_of_a_final_check_shows_the_timer_that_fails_to_repair_it(service):
+    report = str(failure_of(service("""
+class Hold(ovid.Entity):
+    is_held: bool = False
+
+    @ovid.public
+    def hold(self) -> None:
+        self.is_held = True
+        self.after(60, self.expire)
+
+    def expire(self) -> None:
+        pass
+
+@ovid.at_end
+def released(world):
+    assert not any(each.is_held for each in world.all(Hold))
+""")))
+    assert "timer expire()" in report
+
+
+def test_long_settling_checks_a_sample_of_its_steps_and_still_finds_a_violation(service, tmp_path):
+    log = tmp_path / "sizes"
+    file = service(BILLING, watching(log, "len(world.all(Invoice))"), """
+@ovid.at_end
+def never(world):
+    assert not world.all(Plan)
+
+@ovid.invariant
+def young(world):
+    assert world.entities(Plan)["a"].months < 300
+""")
+    assert "never still fails after" in str(failure_of(file, calls=1, timers=0))
+    sizes = [int(each) for each in log.read_text().split()]
+    assert sum(each > 200 for each in sizes) < sum(each < 100 for each in sizes) / 3
+
+
+SLOW_LOOP = """
+import os, time
+
+class Loop(ovid.Entity):
+    count: int = 0
+
+    @ovid.public
+    def go(self) -> None:
+        self.after(1, self.tick)
+
+    def tick(self) -> None:
+        self.count += 1
+        self.after(1, self.tick)
+
+@ovid.at_end
+def never(world):
+    if (count := world.entities(Loop)["a"].count) > 2000:
+        open(MARK, "w").close()
+        time.sleep(0.2)
+    assert not world.all(Loop) and not count
+
+@ovid.story
+def story(caller):
+    caller.call(Loop.go, "a")
+"""
+
+
+@pytest.mark.parametrize("options", [["--exhaustive"], ["--depth=1"]], ids=["search", "walks"])
+def test_an_interruption_ends_settling(service, tmp_path, options):
+    mark = tmp_path / "mark"
+    file = service(SLOW_LOOP.replace("MARK", repr(str(mark))))
+    with start(file, "--seconds=1000", *options) as process:
+        support.wait_until(mark.exists, "settling has become slow")
+        process.send_signal(signal.SIGINT)
+        output, errors = process.communicate(timeout=support.TIMEOUT)
+    assert process.returncode == 130 and "interrupted" in output and "livelock" not in output
+
+
+def test_a_run_that_settles_long_after_the_time_limit_is_not_judged(service, tmp_path):
+    file = service(SLOW_LOOP.replace("MARK", repr(str(tmp_path / "mark"))))
+    found = ovid.explore(file, exhaustive=True, seconds=2)
+    assert not found.complete and "time limit" in found.warnings["unfinished-work"]
+    assert found.not_covered
+
+
+def test_a_search_that_runs_out_of_time_names_a_bound_with_which_it_finishes(service):
+    file = service(BILLING)
+    found = ovid.explore(file, exhaustive=True, seconds=1)
+    assert not found.complete
+    timers = re.search(r"to let the search finish, set --timers (\d+)", str(found))[1]
+    assert ovid.explore(file, exhaustive=True, timers=int(timers)).complete
