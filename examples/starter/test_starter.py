@@ -24,13 +24,14 @@ def test_an_accepted_invoice_is_paid() -> None:
 
 def test_every_order_of_events() -> None:
     # A strict test fails unless every handler takes effect, so add new methods to the story.
-    found = ovid.explore(SERVICE, exhaustive=True, strict=True)
-    assert found.complete, str(found)
+    found = ovid.explore(SERVICE, exhaustive=True, seconds=30, strict=True)
+    assert found.complete, str(found)  # If the time runs out, this names the bounds to set.
     assert "unlisted-check" not in found.warnings, str(found)
 
 
-def test_random_orders_of_many_events() -> None:
-    ovid.explore(SERVICE, walks=20, strict=True)
+def test_variations_of_the_story() -> None:
+    # It repeats calls, changes keys and numbers, and cancels workflows.
+    ovid.explore(SERVICE, vary=True, walks=20, strict=True)
 
 
 def test_crashes_and_partitions() -> None:

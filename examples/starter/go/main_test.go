@@ -44,8 +44,8 @@ func TestAnAcceptedInvoiceIsPaid(t *testing.T) {
 
 // A strict test fails unless every handler takes effect, so add new methods to the story.
 func TestEveryOrderOfEvents(t *testing.T) {
-	found := runOvid(t, "explore", "starter.toml", "--strict", "--exhaustive")
-	if !found.Search.Complete {
+	found := runOvid(t, "explore", "starter.toml", "--strict", "--exhaustive", "--seconds", "30")
+	if !found.Search.Complete { // If the time runs out, the report names the bounds to set.
 		t.Errorf("the search is not complete:\n%s", found.Report)
 	}
 	for _, warning := range found.Warnings {
@@ -53,8 +53,9 @@ func TestEveryOrderOfEvents(t *testing.T) {
 	}
 }
 
-func TestRandomOrdersOfManyEvents(t *testing.T) {
-	runOvid(t, "explore", "starter.toml", "--strict", "--seeds", "1..20")
+// It repeats calls, changes keys and numbers, and cancels workflows.
+func TestVariationsOfTheStory(t *testing.T) {
+	runOvid(t, "explore", "starter.toml", "--strict", "--vary", "--seeds", "1..20")
 }
 
 func TestCrashesAndPartitions(t *testing.T) {

@@ -38,13 +38,15 @@ test("an accepted invoice is paid", async () => {
 
 // A strict test fails unless every handler takes effect, so add new methods to the story.
 test("every order of events", () => {
-  const { search, warnings, report } = ovid("explore", service, "--strict", "--exhaustive");
-  assert.ok(search.complete, report);
+  const options = ["--strict", "--exhaustive", "--seconds", "30"];
+  const { search, warnings, report } = ovid("explore", service, ...options);
+  assert.ok(search.complete, report); // If the time runs out, this names the bounds to set.
   assert.deepEqual(warnings, []);
 });
 
-test("random orders of many events", () => {
-  ovid("explore", service, "--strict", "--seeds", "1..20");
+// It repeats calls, changes keys and numbers, and cancels workflows.
+test("variations of the story", () => {
+  ovid("explore", service, "--strict", "--vary", "--seeds", "1..20");
 });
 
 test("crashes and partitions", () => {
