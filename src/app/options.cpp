@@ -177,7 +177,8 @@ std::vector<Command> testing_commands(const Surroundings& surroundings) {
               declare_sim, sim_options),
       command("explore",
               {"FILE [options]", "search workflows, entities or agents for bugs",
-               "--network --seconds --exhaustive --vary --strict --seed --replay --record --serve",
+               "--network --seconds --exhaustive --restarts --vary --strict --replay --record "
+               "--serve",
                "shop.toml --strict\nexamples/python/raft.toml --network unreliable"},
               declare_explore, explore_options),
       command<PythonOptions>(

@@ -109,10 +109,12 @@ class PythonInvariants final : public agent::Promises,
   }
 
   void application_stepped(std::uint16_t agent, const entities::ApplicationState& state) override {
+    show_application(agent, state);
+    if (has_checks_) run_checks();
+  }
+  void show_application(std::uint16_t agent, const entities::ApplicationState& state) override {
     agent_ = agent;
-    if (!has_checks_) return;
-    *applications_.at(agent) = state;
-    run_checks();
+    if (has_checks_) *applications_.at(agent) = state;
   }
 
   bool has_memory() const override {

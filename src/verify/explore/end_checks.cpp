@@ -149,14 +149,13 @@ bool EndChecks::settles_in_trial(State state, entities::Timers timers) {
 }
 
 /// Settles the current state on live agents, and stops the search if that fails. No poll stops the
-/// search before that verdict, but Model::on_step may.
+/// search before that verdict, but Model::is_overdue does.
 void EndChecks::settle_live() {
   work_ += 4 * kPollWork;
   const Schedule path = current_path();
   if (model_.language) model_.language->set_searching(false);
   Trial trial;
   try {
-    const Concluding concluding(model_);
     trial = run_schedule(model_, with_losses(path));
   } catch (const Stop&) {
     result_.is_at_limit = true;

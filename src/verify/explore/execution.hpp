@@ -46,7 +46,8 @@ class Execution final : public Rules {
   void abandon(std::string why, std::size_t shown);
   bool is_abandoned() const { return abandoned_.has_value(); }
   std::optional<std::string> failing_final_check(Index agent, FinalChecks which) {
-    run_skipped_checks();
+    for (const Index each : unchecked_)
+      invariants_.show_application(each, processes_[each].application()->state());
     return invariants_.failing_final_check(agent, which);
   }
   /// Unless it is empty, a final check has kept failing while timers recurred, and this says so.
@@ -74,7 +75,7 @@ class Execution final : public Rules {
   /// but cannot cause one unless have_checks_memory().
   bool skips_checks = false;
   bool have_checks_memory() const { return invariants_.have_memory(); }
-  /// Shows the checks the current state, if they have skipped it. The final checks do so too.
+  /// Shows the checks the current state, if they have skipped it. finish() does so too.
   void run_skipped_checks();
   bool takes_first_options = false;  ///< No choice is random.
   void seed_choices(std::uint64_t seed) { random_ = sim::SeededRandom(seed); }

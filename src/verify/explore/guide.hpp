@@ -39,7 +39,7 @@ class Guide {
     std::uint64_t seed = 0;
     std::vector<Move> moves{};
     std::map<std::size_t, Options> choices{};       // by position
-    std::map<std::size_t, std::string> requests{};  // of invented calls
+    std::map<std::size_t, std::string> requests{};  // of invented and varied calls
   };
   struct Prefix {
     std::shared_ptr<const Path> path{};

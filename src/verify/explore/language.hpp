@@ -81,6 +81,8 @@ class MixedChecks {
   /// Runs the checks after a step of an application.
   virtual void application_stepped(std::uint16_t agent,
                                    const entities::ApplicationState& state) = 0;
+  /// Like application_stepped(), but runs no check.
+  virtual void show_application(std::uint16_t agent, const entities::ApplicationState& state) = 0;
   /// Evaluates all checks for display. No step may follow.
   virtual std::vector<CheckStatus> statuses() = 0;
   /// Drops the final checks whose setting for further calls differs from this one.

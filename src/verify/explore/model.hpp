@@ -186,6 +186,7 @@ class Model {
   std::function<void()> on_step;
   /// A run is settling for its final checks, and so gets more time than the limit.
   mutable bool is_concluding = false;
+  bool is_overdue = false;  ///< Even that time is over, so settling warns and throws Stop.
   mutable Coverage coverage;
   /// The calls that an application has had multiply its states, so a search tells states apart
   /// only by those that a check has read.

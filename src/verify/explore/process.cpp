@@ -332,6 +332,11 @@ std::optional<std::string> Invariants::finish(FinalChecks which) {
   return std::nullopt;
 }
 
+void Invariants::show_application(Index agent, const entities::ApplicationState& state) {
+  if (auto* const mixed = dynamic_cast<MixedChecks*>(by_agent_[agent]))
+    mixed->show_application(model_.agents[agent].id.value, state);
+}
+
 std::optional<std::string> Invariants::failing_final_check(Index agent, FinalChecks which) {
   auto* const observer = dynamic_cast<entities::Observer*>(by_agent_[agent]);
   return observer && select_checks(*by_agent_[agent], which) ? observer->failing_final_check()

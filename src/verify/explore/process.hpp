@@ -114,6 +114,8 @@ class Invariants {
   std::optional<std::string> observe(const Performed& performed);
   std::optional<std::string> finish(FinalChecks which = FinalChecks::All);
 
+  /// Gives the checks the state of an application whose last step they have not observed.
+  void show_application(Index agent, const entities::ApplicationState& state);
   /// Returns the name of one of the selected final checks of an application that would fail now.
   std::optional<std::string> failing_final_check(Index agent, FinalChecks which);
 

@@ -204,10 +204,8 @@ Trial shrink_in_stages(const Model& model, Trial failure, int stages_max,
   const auto run = [&](const Schedule& schedule, std::size_t size_limit) {
     if (!unrolled || !schedule.settles)
       return run_schedule(model, schedule, stages_max, skips_checks);
-    const std::optional<Unrolled> whole = unroll_settling(model, {.schedule = schedule,
-
-                                                                  .checks = original.checks,
-                                                                  .is_unrolled = true});
+    const std::optional<Unrolled> whole = unroll_settling(
+        model, {.schedule = schedule, .checks = original.checks, .is_unrolled = true});
     if (!whole || whole->length >= size_limit) return Trial();
     Trial trial = run_schedule(model, whole->cause(), stages_max, skips_checks);
     trial.is_unrolled = true;

@@ -322,12 +322,15 @@ Stages run_stages(const Model& model, const Schedule& schedule, int stages_max, 
   }
   const bool has_called = called.steps.size() > trial.schedule.steps.size();
   if (!model.has_only_applications() || !fails_final_check(trial)) return {trial, has_called};
-  // Further calls that have not helped would bury the cause in the report.
-  if (!has_called || sim::is_same_check(*first.violation, *trial.violation))
-    return {first, has_called};
   // The later stages give timers only one lap, which may end while another check fails for a
   // moment.
-  return {run(Schedule(called), 1), has_called};
+  const auto is_like_first = [&](const Trial& other) {
+    return sim::is_same_check(first.violation.value(), other.violation.value());
+  };
+  const Trial settled = !has_called || is_like_first(trial) ? first : run(Schedule(called), 1);
+  if (!settled.violation) return {settled, has_called};
+  // Further calls that have not helped would bury the cause in the report.
+  return {is_like_first(settled) ? first : trial, has_called};
 }
 
 }  // namespace

@@ -36,8 +36,9 @@ constexpr double kLivelockTimeFactor = 1.7;
 /// A run that is still settling at the time limit may be a livelock. It gets as long again for its
 /// verdict, and at least this.
 constexpr double kOvertimeSecondsMin = 5;
-/// After Ctrl-C, a shorter counterexample gets this long to be confirmed.
-constexpr double kInterruptedShrinkSeconds = 1;
+/// After Ctrl-C, a shorter counterexample gets this long to be confirmed, and again to be traced.
+constexpr double kInterruptedReportSeconds = 2;
+constexpr double kNever = std::numeric_limits<double>::max();
 constexpr double kBusyShare = 0.3;
 constexpr int kInterruptedStatus = 130;
 
@@ -76,7 +77,7 @@ class Exploration {
         report_(report),
         seed_(seed),
         seconds_(options.seconds >= 0                       ? options.seconds
-                 : options.exhaustive || options.walks >= 0 ? std::numeric_limits<double>::max()
+                 : options.exhaustive || options.walks >= 0 ? kNever
                                                             : kExploreSeconds) {}
 
   int run() {
@@ -294,12 +295,6 @@ class Exploration {
 
   ExploreFindings add(const Workers::Result& result) {
     auto findings = cluster::decode<ExploreFindings>(result.output).value();
-    if (findings.is_unsettled && !interruption_.happened())
-      coverage_.warnings.insert(
-          base::warning(explore::kUnjudgedWarning,
-                        "a run skipped the final checks, because its work had not ended long after "
-                        "the time limit; "
-                        "it may be a livelock, so give more --seconds or less --fuel"));
     coverage_.add(findings.coverage);
     delayed_ms_ += findings.delayed_ms;
     model_.coverage.warnings = coverage_.warnings;
@@ -318,16 +313,10 @@ class Exploration {
   explore::Trial shrunk(const explore::Trial& failure) {
     const Stopwatch shrinking;
     double seconds = kShrinkSecondsMax;
-    double deadline = std::numeric_limits<double>::max();
     if (explore::has_settled_long(failure)) {
       seconds = std::min(seconds, seconds_ * (kLivelockTimeFactor / 2) - clock_.seconds() / 2);
-      deadline = 2 * seconds;
+      deadline_ = clock_.seconds() + 2 * seconds;
     }
-    model_.on_step = [&] {
-      if (interruption_.happened())
-        deadline = std::min(deadline, shrinking.seconds() + kInterruptedShrinkSeconds);
-      if (shrinking.seconds() >= deadline) throw explore::Stop();
-    };
     explore::Trial result = failure;
     try {
       result = explore::shrink(model_, failure, [&] {
@@ -337,15 +326,37 @@ class Exploration {
     } catch (const explore::Stop&) {
       // The result is still the original failure.
     }
-    model_.on_step = nullptr;
+    deadline_ = kNever;
     return result;
   }
 
   /// Repeats the failure in this process, and shrinks it. Returns false.
   bool report_failure(const ExploreFindings& findings, std::optional<std::uint64_t> walk) {
     const std::string subject = walk ? fmt::format("seed {}", *walk) : "the search";
-    if (!findings.coverage.nondeterminism.empty())
-      return report_.fail(subject, findings.coverage.nondeterminism) == 0;
+    model_.on_step = [this] {
+      if (interruption_.happened())
+        deadline_ = std::min(deadline_, clock_.seconds() + kInterruptedReportSeconds);
+      if (clock_.seconds() >= deadline_) throw explore::Stop();
+    };
+    try {
+      repeat_and_report(findings, walk, subject);
+    } catch (const explore::Stop&) {
+      progress_.reset();
+      has_violation_ = true;
+      report_.fail(subject,
+                   "a check has failed, but its report was interrupted; the schedule is:\n" +
+                       findings.schedule);
+    }
+    model_.on_step = nullptr;
+    return false;
+  }
+
+  void repeat_and_report(const ExploreFindings& findings, std::optional<std::uint64_t> walk,
+                         const std::string& subject) {
+    if (!findings.coverage.nondeterminism.empty()) {
+      report_.fail(subject, findings.coverage.nondeterminism);
+      return;
+    }
     if (model_.language) {  // only to learn whether the schedule uses state that no replay restores
       model_.language->begin_search(model_);
       model_.language->set_searching(false);
@@ -362,7 +373,7 @@ class Exploration {
               "{} is not deterministic: a schedule does not repeat\n  Use no clock, no random "
               "numbers and no state but those that Ovid provides. Checks must not change agents.",
               findings.is_nondeterministic ? "an agent or a workload" : "an agent or a check"));
-      return false;
+      return;
     }
     has_violation_ = true;
     const std::size_t scheduled_steps = failure.schedule.steps.size();
@@ -382,7 +393,6 @@ class Exploration {
       for (const std::string& reason : texts_of(model_.language->omissions()))
         print_result(
             base::printable_lines("  note: the schedule may not replay, because " + reason + "\n"));
-    return false;
   }
 
   std::string overtime_note() const {
@@ -407,6 +417,7 @@ class Exploration {
   Interruption interruption_;
   std::optional<ProgressLine> progress_;
   std::string summary_;
+  double deadline_ = kNever;      // of the steps that this process takes for a report
   double worker_seconds_ = 0;     // All workers together have run for this long.
   std::uint64_t delayed_ms_ = 0;  // They have waited for a processor for this long.
   std::uint32_t searched_calls_ = 0;

@@ -98,8 +98,8 @@ int search_other_orders(ExploreOptions options, explore::Model& model,
   const Searched searched = search_for_failure(options, model, schedule.seed, report);
   if (searched.status) return *searched.status;
   print_result(base::printable_lines(searched.summary));
-  if (searched.coverage.has_warning(explore::kUnjudgedWarning))
-    return report.fail("--strict", entities::kUnjudgedWork);
+  for (const base::Finding& each : searched.coverage.warnings)
+    if (each.kind == explore::kUnjudgedWarning) return report.fail("--strict", each.text);
   if (const std::string lost = lost_calls(model, schedule, replayed, searched.coverage, report);
       !lost.empty())
     return report.fail("--strict", lost);

@@ -457,8 +457,8 @@ std::vector<std::string> coverage_gaps(const explore::Model& model,
       if (const std::string gap = covered.unreached_awaits(code->schema()); !gap.empty())
         lines.push_back(fmt::format("{} ({})", gap, code->label));
     }
-  if (coverage.has_warning(explore::kUnjudgedWarning))
-    lines.push_back(fmt::format("never settled: in some runs, {}", entities::kUnjudgedWork));
+  for (const base::Finding& each : coverage.warnings)
+    if (each.kind == explore::kUnjudgedWarning) lines.push_back("never settled: " + each.text);
   for (const auto& [label, covered] : coverage.handlers)
     for (const auto& [position, call] : covered.story.calls)
       if (!call.is_made) lines.push_back(fmt::format("{} ({})", call.text("the story"), label));

@@ -164,20 +164,20 @@ explore::Bounds walk_bounds(const ExploreOptions& options) {
 void ExploreTasks::count_steps(WorkerCounters& counters, bool may_stop) {
   model_.on_step = [this, &counters, may_stop] {
     counters.beats.fetch_add(1, std::memory_order_relaxed);
-    is_unsettled_ |= model_.is_concluding && counters.cancel;
-    if (model_.is_concluding ? is_unsettled_ : may_stop && counters.stop) throw explore::Stop();
+    model_.is_overdue = counters.cancel;
+    if (may_stop && counters.stop && !model_.is_concluding) throw explore::Stop();
   };
 }
 
 std::string ExploreTasks::encoded(ExploreFindings findings) {
   model_.on_step = nullptr;
+  model_.is_overdue = false;
   for (const explore::Actor& each : model_.agents)
     if (each.handlers) each.handlers->note_awaits();
   const std::uint64_t delayed_before = std::exchange(delayed_ms_, delayed_ms());
   // The total falls when a program exits.
   findings.delayed_ms = delayed_ms_ - std::min(delayed_before, delayed_ms_);
   findings.coverage = model_.coverage;
-  findings.is_unsettled = is_unsettled_;
   model_.coverage.examples.clear();
   return cluster::encode(findings);
 }

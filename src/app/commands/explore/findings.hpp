@@ -31,13 +31,12 @@ struct ExploreFindings {
   explore::Coverage coverage{};
   bool is_cut_short = false;     ///< A limit of time or memory has stopped a search.
   std::uint64_t delayed_ms = 0;  ///< The worker has waited so long for a processor.
-  bool is_unsettled = false;     ///< The parent has cancelled a run before its final checks.
 
   static auto fields(auto& self) {
     return std::tie(self.schedule, self.depth, self.constrained, self.calls, self.timers,
                     self.has_jumps, self.omissions, self.remarks, self.leads_to, self.steps,
                     self.rollouts, self.is_nondeterministic, self.coverage, self.is_cut_short,
-                    self.delayed_ms, self.is_unsettled);
+                    self.delayed_ms);
   }
   bool failed() const {
     return !schedule.empty() || is_nondeterministic || !coverage.nondeterminism.empty();
@@ -59,7 +58,7 @@ class ExploreTasks {
 
  private:
   /// With `may_stop`, a step throws explore::Stop once the parent has asked the worker to stop,
-  /// except during the final checks. There it throws once the parent has cancelled the task.
+  /// except during the final checks. Those end once the parent has cancelled the task.
   void count_steps(WorkerCounters& counters, bool may_stop);
   void walk_and_roll_out(std::uint64_t seed, WorkerCounters& counters, ExploreFindings& findings);
   std::string encoded(ExploreFindings findings);
@@ -70,7 +69,6 @@ class ExploreTasks {
   std::uint64_t walks_ = 0;
   std::uint64_t delayed_ms_ = 0;  // as of the latest result
   double unmatched_steps_ = 0;    // of walks, for which the rollouts have yet to get their share
-  bool is_unsettled_ = false;
 };
 
 }  // namespace ovid::app

@@ -127,9 +127,11 @@ class ApplicationChecker final : public agent::Promises,
   }
 
   void application_stepped(std::uint16_t agent, const entities::ApplicationState& state) override {
-    if (checks_.empty()) return;
-    states_[agent_ = agent] = state;
+    show_application(agent, state);
     check_step();
+  }
+  void show_application(std::uint16_t agent, const entities::ApplicationState& state) override {
+    if (!checks_.empty()) states_[agent_ = agent] = state;
   }
 
   bool tolerates_restores() const override { return !has_invariants_; }

@@ -15,6 +15,7 @@
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
 #include "core/base/text_hash.hpp"
+#include "verify/explore/leads_to.hpp"
 
 namespace ovid::explore {
 namespace {
@@ -26,7 +27,7 @@ constexpr std::size_t kShownStepsMax = 12;
 constexpr std::size_t kListedStepsMax = 200;
 constexpr std::size_t kLoopNameBytesMax = 200;
 /// A check takes time in proportion to the state, which a recurring timer may enlarge at each step.
-/// So after the listed steps, the checks see about this many entities for each step.
+/// So after the listed steps, the invariants see about this many entities for each step.
 constexpr std::size_t kCheckedEntitiesPerStep = 16;
 
 class LiveApplication final : public entities::Settleable {
@@ -48,6 +49,7 @@ class LiveApplication final : public entities::Settleable {
 
   std::optional<Taken> take(std::size_t index) override {
     if (steps_ == steps_max) return std::nullopt;
+    if (execution_.model().is_overdue) give_up();
     const Timer& next = process_.timers()[positions_[index]];
     if (is_work(next.action)) last_work = base::truncated(next.name, kLoopNameBytesMax);
     if (++steps_ <= kShownStepsMax + 1) shown_events = execution_.events().size();
@@ -74,9 +76,6 @@ class LiveApplication final : public entities::Settleable {
   std::size_t backlog() override { return process_.application()->state().backlog(); }
   std::uint64_t digest() override { return process_.application()->state().digest(); }
   bool passes_final_checks() override {
-    return (!failing_check || is_checked()) && run_final_checks();
-  }
-  bool run_final_checks() {
     const auto before =
         std::exchange(failing_check, execution_.failing_final_check(agent_, checks_));
     return !failing_check || (failing_check != before && never_passes(*failing_check));
@@ -105,6 +104,15 @@ class LiveApplication final : public entities::Settleable {
   std::optional<std::string> failing_check;
 
  private:
+  [[noreturn]] void give_up() const {
+    execution_.model().coverage.warnings.insert(base::warning(
+        kUnjudgedWarning,
+        fmt::format("a run was stopped while it was settling{}; for a verdict, give more --seconds "
+                    "or less --fuel",
+                    failing_check ? ", and " + *failing_check + " still failed" : "")));
+    throw Stop();
+  }
+
   /// The sample is random, because a regular one could keep missing one phase of a loop.
   bool is_checked() {
     const std::size_t entities =
@@ -169,13 +177,10 @@ class Settling {
     // The sample may have left out the last state.
     if (settled.steps > kListedStepsMax && !execution_.skips_checks)
       execution_.run_skipped_checks();
-    if (settled.end == End::Recurring && application_.failing_check &&
-        settled.steps > kListedStepsMax)
-      application_.run_final_checks();
     if (settled.end == End::Endless && !execution_.violation()) {
       fail_in_loop(model_.agents[agent_].name + ": " +
                    settled.endless_text(application_.last_work));
-    } else if (settled.end == End::Unjudged) {
+    } else if (settled.end == End::Unjudged && !execution_.violation()) {
       model_.coverage.warnings.insert(base::warning(
           kUnjudgedWarning,
           fmt::format("some runs skipped the final checks, because {}", entities::kUnjudgedWork)));

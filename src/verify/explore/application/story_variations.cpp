@@ -26,6 +26,7 @@ constexpr double kVariedNumberMax = 1e15;
 /// a number that is above this.
 constexpr double kSmallNumberMax = 100;
 
+/// A placeholder may have given the request an invalid key.
 std::optional<entities::Call> parsed_call(std::string_view request) {
   auto parsed = entities::parse_call(request);
   auto* const call = std::get_if<entities::Call>(&parsed);
@@ -52,7 +53,7 @@ std::string renamed(std::string_view text, const std::map<std::string, std::stri
   for (std::size_t at = 0; at < text.size();) {
     const auto is_here = [&](const auto& each) {
       const std::size_t end = at + each.first.size();
-      return text.substr(at).starts_with(each.first) &&
+      return !each.first.empty() && text.substr(at).starts_with(each.first) &&
              (at == 0 || !is_alphanumeric(text[at - 1])) &&
              (end == text.size() || !is_alphanumeric(text[end]));
     };
@@ -80,7 +81,9 @@ StoryVariations::StoryVariations(const Model& model, Index agent, CallGenerator&
                                 [&](const auto& each) { return text.contains(each.marker); });
   };
   for (const std::string& request : story.calls) {
-    const entities::Call call = parsed_call(request).value();
+    const auto parsed = parsed_call(request);
+    if (!parsed) continue;
+    const entities::Call& call = *parsed;
     if (is_literal(call.entity.key)) keys_.push_back(call.entity.key);
     if (is_literal(call.arguments)) {
       written_.push_back(call);
@@ -113,11 +116,12 @@ bool StoryVariations::call(Execution& execution) {
   if (chance(rate_) && vary(execution)) return true;
   const std::string* const next = execution.next_request(caller_);
   if (!next) return vary(execution);
-  if (!(chance(number_rate_) && change_number(execution, parsed_call(*next).value(), true)) &&
-      !execution.make({Action::Call, caller_}))
+  const auto call = chance(number_rate_) ? parsed_call(*next) : std::nullopt;
+  if (!(call && change_number(execution, *call, true)) && !execution.make({Action::Call, caller_}))
     return false;
-  while (has_twin_ && follow_with_other_key(execution)) {
-  }
+  // The other key may never catch up, if a query gives it ever new values.
+  for (std::size_t left = has_twin_ ? model_.story_of(caller_)->calls.size() : 0; left > 0; --left)
+    if (!follow_with_other_key(execution)) break;
   return true;
 }
 
@@ -137,10 +141,11 @@ void StoryVariations::read_calls(const Execution& execution) {
   others_.clear();
   for (const Step& step : execution.schedule().steps) {
     if (step.action != Action::Call || model_.callers[step.subject] != agent_) continue;
+    const auto call = parsed_call(step.text);
+    if (!call) continue;
     const auto reply = entities::parse_reply(step.reply);
     (step.subject == second_caller_ ? others_ : own_)
-        .push_back({parsed_call(step.text).value(),
-                    reply && reply->status == entities::Status::Ok ? reply->text : ""});
+        .push_back({*call, reply && reply->status == entities::Status::Ok ? reply->text : ""});
   }
 }
 

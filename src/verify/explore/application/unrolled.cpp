@@ -69,6 +69,7 @@ class SettlingLog {
       }
     if (has_work) return;
     ended_.merge(std::exchange(unarmed_, {}));
+    execution_.run_skipped_checks();
     for (Index agent = 0; agent < agents && !pause.fails; ++agent)
       pause.fails = execution_.failing_final_check(agent, failure_.checks).has_value();
     if (failure_.is_unrolled && !pause.fails && !execution_.violation()) execution_.abandon({}, 0);

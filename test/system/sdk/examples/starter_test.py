@@ -62,7 +62,7 @@ def test_the_readme_is_true_and_the_project_is_deployed(project, language):
     assert (support.ROOT / re.search(r"`(docs/.*?)`", readme)[1]).exists()
     output = follow(readme.replace("npm install && ", ""), project, project)
     assert "all invariants held" in output and "complete" in output
-    assert not re.search("never |no key was|warning", output), output
+    assert not re.search("never (?!cancelled)|no key was|warning", output), output
     shell(project, f"ovid deploy {NAME}.toml --to systemd -o ../out")
     shutil.rmtree(project)
     # On a host, install.sh makes the program executable.

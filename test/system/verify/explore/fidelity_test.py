@@ -274,7 +274,7 @@ class Iban:
     text: str
 
     def __post_init__(self):
-        if not self.text.startswith("CH"):
+        if len(self.text) != 34:
             raise ValueError("no IBAN")
 """
     file = service(picky, flow("pass", ", iban: Iban").partition("    @ovid.signal")[0])

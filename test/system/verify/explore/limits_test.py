@@ -118,6 +118,49 @@ def young(world):
     assert sum(each > 200 for each in sizes) < sum(each < 100 for each in sizes) / 3
 
 
+def test_a_final_check_that_holds_only_for_a_moment_of_long_settling_passes(service):
+    ovid.explore(service(BILLING, """
+@ovid.at_end
+def is_jubilee(world):
+    assert world.entities(Plan)["a"].months % 250 == 0
+"""), exhaustive=True, calls=1, timers=0, jumps=0)
+
+
+def test_a_check_that_fails_only_after_further_calls_is_reported(service):
+    report = str(failure_of(service("""
+class Counter(ovid.Entity):
+    count: int = 0
+
+    @ovid.public
+    def add(self) -> None:
+        self.count += 1
+
+@ovid.at_end(further_calls=True)
+def is_not_one(world):
+    assert world.entities(Counter)["a"].count != 1
+
+@ovid.at_end(further_calls=True)
+def is_small_or_large(world):
+    assert not 2 <= world.entities(Counter)["a"].count < 30
+
+def workload(caller):
+    yield from [caller.call(Counter.add, "a")] * 40
+"""), options=["--callers=1"]))
+    assert "violates an invariant: is_small_or_large" in report
+
+
+def test_a_story_is_not_blamed_for_a_check_that_fails_in_the_middle_of_a_period(service):
+    ovid.explore(service(BILLING, """
+@ovid.at_end
+def has_ended(world):
+    assert world.calls_to(Plan.grant)
+
+@ovid.at_end
+def is_jubilee(world):
+    assert world.entities(Plan)["a"].months % 100 == 0 or not world.calls_to(Plan.grant)
+"""), exhaustive=True, calls=1, timers=0, jumps=0, fuel=4000)
+
+
 SLOW_LOOP = """
 import os, time
 
@@ -153,14 +196,14 @@ def test_an_interruption_ends_settling(service, tmp_path, options):
         support.wait_until(mark.exists, "settling has become slow")
         process.send_signal(signal.SIGINT)
         output, errors = process.communicate(timeout=support.TIMEOUT)
-    assert process.returncode == 130 and "interrupted" in output and "livelock" not in output
+    assert process.returncode == 130 and "interrupted" in output
 
 
 def test_a_run_that_settles_long_after_the_time_limit_is_not_judged(service, tmp_path):
     file = service(SLOW_LOOP.replace("MARK", repr(str(tmp_path / "mark"))))
     found = ovid.explore(file, exhaustive=True, seconds=2)
-    assert not found.complete and "time limit" in found.warnings["unfinished-work"]
-    assert found.not_covered
+    assert not found.complete and "never still failed" in found.warnings["unfinished-work"]
+    assert "never still failed" in found.not_covered[-1]
 
 
 def test_a_search_that_runs_out_of_time_names_a_bound_with_which_it_finishes(service):

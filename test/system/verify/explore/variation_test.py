@@ -155,6 +155,40 @@ def test_a_plain_story_names_the_workflows_that_it_never_cancels(service):
     assert "never cancelled" in str(ovid.explore(service(too_early), exhaustive=True))
 
 
+NOTES = """
+class Note(ovid.Entity):
+    revision: int = 0
+
+    @ovid.public
+    def write(self, revision: int, label: str = "", text: str = "") -> None:
+        if revision != self.revision:
+            raise ovid.Refused("stale")
+        self.revision += 1
+
+    @ovid.query
+    def current(self) -> int:
+        return self.revision
+
+    @ovid.query
+    def label(self) -> str:
+        return "" if self.key == "ann" else self.key
+
+@ovid.story
+def story(caller):
+"""
+
+
+@pytest.mark.parametrize("call", [
+    'Note.write, "ann", caller.call(Note.current, "ann")',
+    'Note.write, "ann", 0, caller.call(Note.label, "ann"), "Hi, Bob, é"',
+    'Note.write, caller.call(Note.label, "ann"), 0',
+    'Note.write, "é" * 512, 2**70',
+], ids=["read_then_write", "empty_result", "invalid_key", "limits"])
+def test_an_unusual_story_is_varied(service, call):
+    story = f'    caller.call({call})\n    caller.call(Note.write, "ann", 1, "", "Hi, Bob")'
+    assert ovid.explore(service(NOTES, story), **VARY).walks == VARY["walks"]
+
+
 def test_variations_stay_within_the_bound_on_calls(service):
     ovid.explore(service(with_bug("repetition")), calls=3, **VARY)
 
