@@ -147,6 +147,11 @@ Story Story::excerpt(const std::vector<SavedCall>& saved) const {
   return part;
 }
 
+bool Story::has_placeholder(std::string_view text) const {
+  return std::ranges::any_of(placeholders,
+                             [&](const auto& each) { return has_marker(text, each); });
+}
+
 std::string Story::name_of(std::size_t position) const {
   return fmt::format("call {} ({})", position + 1, called_method(calls.at(position)));
 }

@@ -58,6 +58,8 @@ struct Story {
   Progress continued(const Story& previous, const Progress& progress) const;
   /// Returns a story of just these calls. Those that came from this one regain their placeholders.
   Story excerpt(const std::vector<SavedCall>& saved) const;
+  /// Returns whether a part of one of the calls has a marker.
+  bool has_placeholder(std::string_view text) const;
   /// Names a call for people, as in "call 3 (Order.pay)".
   std::string name_of(std::size_t position) const;
 

@@ -34,6 +34,7 @@ void Coverage::add(const Coverage& other) {
   has_replied |= other.has_replied;
   if (needed_calls.empty()) needed_calls = other.needed_calls;
   if (nondeterminism.empty()) nondeterminism = other.nondeterminism;
+  if (stopped_run.empty()) stopped_run = other.stopped_run;
   warnings.insert(other.warnings.begin(), other.warnings.end());
   livelocks.insert(other.livelocks.begin(), other.livelocks.end());
   for (const auto& [caller, calls] : other.followed) followed[caller].add(calls);

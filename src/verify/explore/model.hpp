@@ -108,12 +108,14 @@ struct Coverage {
   /// By a hash of the schedule, this has the verdicts that no process needs to reach again.
   std::map<std::uint64_t, Livelock> livelocks{};
   std::map<Index, entities::StoryCoverage> followed{};  ///< for each of Model::followed
+  std::string
+      stopped_run{};  ///< It describes one that Model::is_overdue has left without a verdict.
 
   static auto fields(auto& self) {
     return std::tie(self.sometimes, self.has_called, self.has_replied, self.warnings,
                     self.needed_calls, self.has_acted, self.examples, self.nondeterminism,
                     self.has_refused, self.has_returned, self.has_read_clock, self.handlers,
-                    self.livelocks, self.followed);
+                    self.livelocks, self.followed, self.stopped_run);
   }
   void add(const Coverage& other);
   bool has_warning(std::string_view kind) const;
@@ -186,7 +188,7 @@ class Model {
   std::function<void()> on_step;
   /// A run is settling for its final checks, and so gets more time than the limit.
   mutable bool is_concluding = false;
-  bool is_overdue = false;  ///< Even that time is over, so settling warns and throws Stop.
+  bool is_overdue = false;  ///< Even that time is over, so settling throws Stop.
   mutable Coverage coverage;
   /// The calls that an application has had multiply its states, so a search tells states apart
   /// only by those that a check has read.

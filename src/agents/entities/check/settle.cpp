@@ -23,6 +23,9 @@ constexpr int kWaitDivisor = 4;
 constexpr std::chrono::seconds kWaitedMax = std::chrono::hours(24 * 365 * 40);
 /// This limits the further time that passes so that late timers get their turn.
 constexpr std::chrono::seconds kSkippedMax = std::chrono::hours(24 * 365 * 50);
+/// No final check waits longer for timers. This exceeds the longest delay, and keeps the clock from
+/// overflowing.
+constexpr std::chrono::years kHorizon{150};
 
 /// Returns the time from the first deadline to the last.
 std::chrono::seconds spread_of(const std::vector<Settleable::Pending>& timers) {
@@ -57,7 +60,7 @@ class Settler {
                                                std::tie(timer->due, timer->sequence)))
         timer = &each;
     if (!work && !timer) return End::Finished;
-    if (const auto end = work ? judge_work() : judge_timers(pending.size())) return end;
+    if (const auto end = work ? judge_work() : judge_timers(pending.size(), timer->due)) return end;
     const bool fires = timer && (std::exchange(must_fire_, false) || timer->due <= overdue_);
     const auto taken =
         application_.take(static_cast<std::size_t>((fires || !work ? timer : work) - &pending[0]));
@@ -80,12 +83,15 @@ class Settler {
     return judge(busy_fuel_, chains_, End::Endless);
   }
 
-  std::optional<End> judge_timers(std::size_t count) {
+  std::optional<End> judge_timers(std::size_t count, base::Duration due) {
     const bool may_stop = laps_ > 0 && timer_fuel_;
     if (timers_ == Timers::Never || (timers_ == Timers::ForOneLap && may_stop) ||
         ((timers_ == Timers::UntilChecksPass || may_stop) && application_.passes_final_checks()))
       return End::Recurring;
-    if (!timer_fuel_) std::tie(timer_fuel_, laps_, lap_fuel_) = std::tuple(0U, 0U, 0U);
+    if (!timer_fuel_)
+      std::tie(timer_fuel_, laps_, lap_fuel_, first_due_) = std::tuple(0U, 0U, 0U, due);
+    result_.is_past_horizon = may_stop && due - first_due_ > kHorizon;
+    if (result_.is_past_horizon) return End::Recurring;
     chains_ = std::numeric_limits<std::size_t>::max();
     // The same holds for chains of timers, but many timers alone leave no run unjudged.
     if (count < timer_chains_) std::tie(timer_chains_, timer_fuel_) = std::tuple(count, 0U);
@@ -142,6 +148,7 @@ class Settler {
   std::size_t chains_ = std::numeric_limits<std::size_t>::max();
   std::uint64_t busy_fuel_ = 0;              // since `chains_` last fell
   std::optional<std::uint64_t> timer_fuel_;  // since only timers were first pending
+  base::Duration first_due_{};               // of the timers at that moment
   std::size_t timer_chains_ = kDemandFactorMax - 1;
 
   std::uint64_t laps_ = 0;
@@ -167,7 +174,9 @@ std::string Settled::endless_text(const std::string& work) const {
 
 std::string Settled::recurring_text() const {
   return fmt::format("after {} in which timers kept firing{}", base::counted(steps, "step"),
-                     repeats ? " in the same states" : "; if it holds later, raise --fuel");
+                     repeats           ? " in the same states"
+                     : is_past_horizon ? fmt::format(" for {} years", kHorizon.count())
+                                       : "; if it holds later, raise --fuel");
 }
 
 Settled settle(Settleable& application, Timers timers, std::uint64_t fuel) {

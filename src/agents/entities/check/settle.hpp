@@ -78,6 +78,7 @@ struct Settled {
   End end = End::Finished;
   std::uint64_t steps = 0;
   bool repeats = false;  ///< The last lap has repeated a state in which an earlier one had ended.
+  bool is_past_horizon = false;  ///< The timers have recurred for longer than any check waits.
 
   /// Returns the finding for End::Endless. `work` names a message or a task of the loop.
   std::string endless_text(const std::string& work) const;

@@ -35,7 +35,7 @@ constexpr double kShrinkSecondsMax = 60;
 constexpr double kLivelockTimeFactor = 1.7;
 /// A run that is still settling at the time limit may be a livelock. It gets as long again for its
 /// verdict, and at least this.
-constexpr double kOvertimeSecondsMin = 5;
+constexpr double kOvertimeSecondsMin = 10;
 /// After Ctrl-C, a shorter counterexample gets this long to be confirmed, and again to be traced.
 constexpr double kInterruptedReportSeconds = 2;
 constexpr double kNever = std::numeric_limits<double>::max();
@@ -108,6 +108,15 @@ class Exploration {
   std::optional<int> look_for_failure() {
     if (!run_search() || (!options_.exhaustive && !interruption_.happened() && !run_walks()))
       return interruption_.happened() && !has_violation_ ? kInterruptedStatus : 1;
+    if (!interruption_.happened() && !coverage_.stopped_run.empty()) {
+      const std::string text = "no verdict within the time limit: " + coverage_.stopped_run;
+      report_.add({explore::kUnjudgedWarning, base::Finding::Severity::Error, text});
+      print_result(base::printable_lines(
+          fmt::format("{}\n  To see the counterexample, if it is one, try --fuel 1000. If the run "
+                      "only needs longer, give more --seconds.\n{}",
+                      text, summary_)));
+      return 1;
+    }
     if (!interruption_.happened()) return std::nullopt;
     print_result(summary_ + "interrupted; no invariant has failed so far\n");
     return kInterruptedStatus;
@@ -315,6 +324,9 @@ class Exploration {
     double seconds = kShrinkSecondsMax;
     if (explore::has_settled_long(failure)) {
       seconds = std::min(seconds, seconds_ * (kLivelockTimeFactor / 2) - clock_.seconds() / 2);
+      // Recurring timers are rarely the cause of a failure, which the report must not bury.
+      if (!failure.is_endless)
+        seconds = std::max(seconds, std::min(seconds_ / 2, kShrinkSecondsMax));
       deadline_ = clock_.seconds() + 2 * seconds;
     }
     explore::Trial result = failure;

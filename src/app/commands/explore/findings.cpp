@@ -89,20 +89,24 @@ double useful_share(const explore::Model& model) {
 }
 
 /// Returns a line for the summary of an application's search that has not finished.
-std::string bounds_to_set(const explore::Model& model, const explore::SearchResult& result) {
-  std::vector<std::pair<std::string, std::uint32_t>> bounds;
-  if (result.has_fired_timer)
-    bounds.emplace_back("timers", std::min(result.bounds.timers / 2, kAdvisedTimers));
-  if (result.has_jumps && result.bounds.jumps > 0) bounds.emplace_back("jumps", 0);
-  if (model.uses_fakes() && model.attempts > 1) bounds.emplace_back("attempts", 1);
-  if (result.bounds.calls > 1) bounds.emplace_back("calls", result.bounds.calls / 2);
-  if (bounds.empty()) bounds.emplace_back("depth", result.depth / 2 + 1);
-  std::vector<std::string> options;
-  for (const auto& [name, value] : bounds) options.push_back(fmt::format("--{} {}", name, value));
-  return fmt::format("to let the search finish, set {} (Python: {}={}){}{}", options.front(),
-                     bounds.front().first, bounds.front().second,
-                     options.size() > 1 ? "; if that is not enough, add " : "",
-                     fmt::join(options.begin() + 1, options.end(), " or "));
+std::string bounds_to_set(const explore::Model& model, const explore::SearchResult& result,
+                          bool is_python) {
+  std::vector<std::string> remedies;
+  const auto advise = [&](const char* name, std::uint32_t value) {
+    remedies.push_back(fmt::format("set --{} {}", name, value) +
+                       (is_python ? fmt::format(" ({}={})", name, value) : ""));
+  };
+  if (result.has_fired_timer && result.bounds.timers > kAdvisedTimers)
+    advise("timers", kAdvisedTimers);
+  if (result.has_jumps && result.bounds.jumps > 0) advise("jumps", 0);
+  if (model.uses_fakes() && model.attempts > 1) advise("attempts", 1);
+  // Fewer calls would leave the end of a story untested.
+  if (!model.callers.empty() && model.story_of(0))
+    remedies.emplace_back("split the story into shorter ones");
+  else
+    advise("calls", std::max(result.bounds.calls / 2, 1U));
+  return fmt::format("to let the search finish, {}",
+                     fmt::join(remedies, "; if that is not enough, "));
 }
 
 /// Decides when a search must stop. A search with leads-to checks stops a little before each limit,
@@ -216,7 +220,8 @@ std::string ExploreTasks::search(std::uint64_t seed, double seconds, WorkerCount
                     result.growing_channel));
   if (options_.exhaustive && result.is_at_limit && !counters.stop &&
       model_.has_only_applications() && model_.followed.empty())
-    result.remarks.try_emplace(bounds_to_set(model_, result));
+    result.remarks.try_emplace(
+        bounds_to_set(model_, result, interpreter_of(options_.kinds) != nullptr));
   ExploreFindings findings{result.counterexample ? text_of(model_, *result.counterexample) : "",
                            result.depth,
                            result.constrained,

@@ -83,17 +83,23 @@ class LiveApplication final : public entities::Settleable {
 
   Demand demand() override {
     const Model& model = execution_.model();
+    const entities::Schema& schema = model.agents[agent_].handlers->schema();
     Demand found{.causes = 0};
     for (const Step& step : execution_.schedule().steps) {
       found.causes += step.action == Action::Call || step.action == Action::Timer ? 1 : 0;
-      if (step.action == Action::Call &&
-          (model.is_second_caller(step.subject) || model.has_default_workload(step.subject) ||
-           model.has_default_workload(step.subject, true)))
-        found.largest_invented = std::max(
-            found.largest_invented,
-            entities::largest_number_in(step.text, model.agents[agent_].handlers->schema()));
+      if (step.action != Action::Call) continue;
+      const double number = entities::largest_number_in(step.text, schema);
+      if (model.has_default_workload(step.subject) ||
+          model.has_default_workload(step.subject, true) ||
+          (model.is_second_caller(step.subject) &&
+           number > 2 * largest_number_of_story(step.subject)))
+        found.largest_invented = std::max(found.largest_invented, number);
     }
     return found;
+  }
+
+  std::string still_failing() const {
+    return failing_check ? ", while " + *failing_check + " still failed" : "";
   }
 
   /// Settling does not wait for a final check of which this is true.
@@ -104,12 +110,20 @@ class LiveApplication final : public entities::Settleable {
   std::optional<std::string> failing_check;
 
  private:
+  /// The numbers of a story are its author's, and so ask for no more fuel when it is varied.
+  double largest_number_of_story(Index second_caller) const {
+    const Actor& actor = execution_.model().agents[execution_.model().callers[second_caller]];
+    const entities::Story& story = *execution_.model().story_of(actor.callers.front());
+    double largest = 0;
+    for (const std::string& request : story.calls)
+      if (!story.has_placeholder(request))
+        largest = std::max(largest, entities::largest_number_in(request, actor.handlers->schema()));
+    return largest;
+  }
+
   [[noreturn]] void give_up() const {
-    execution_.model().coverage.warnings.insert(base::warning(
-        kUnjudgedWarning,
-        fmt::format("a run was stopped while it was settling{}; for a verdict, give more --seconds "
-                    "or less --fuel",
-                    failing_check ? ", and " + *failing_check + " still failed" : "")));
+    execution_.model().coverage.stopped_run = fmt::format(
+        "a run was stopped after {} of settling{}", base::counted(steps_, "step"), still_failing());
     throw Stop();
   }
 
@@ -182,8 +196,8 @@ class Settling {
                    settled.endless_text(application_.last_work));
     } else if (settled.end == End::Unjudged && !execution_.violation()) {
       model_.coverage.warnings.insert(base::warning(
-          kUnjudgedWarning,
-          fmt::format("some runs skipped the final checks, because {}", entities::kUnjudgedWork)));
+          kUnjudgedWarning, fmt::format("some runs skipped the final checks, because {}{}",
+                                        entities::kUnjudgedWork, application_.still_failing())));
       execution_.abandon({}, 0);
     } else if (execution_.violation() && settled.steps > kListedStepsMax) {
       fail_late(base::counted(settled.steps, "step"));

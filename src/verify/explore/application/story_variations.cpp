@@ -76,18 +76,14 @@ StoryVariations::StoryVariations(const Model& model, Index agent, CallGenerator&
       second_caller_(model.agents[agent].callers.back()),
       generator_(generator) {
   const entities::Story& story = *model.story_of(caller_);
-  const auto is_literal = [&](const std::string& text) {
-    return std::ranges::none_of(story.placeholders,
-                                [&](const auto& each) { return text.contains(each.marker); });
-  };
   for (const std::string& request : story.calls) {
     const auto parsed = parsed_call(request);
     if (!parsed) continue;
     const entities::Call& call = *parsed;
-    if (is_literal(call.entity.key)) keys_.push_back(call.entity.key);
-    if (is_literal(call.arguments)) {
+    if (!story.has_placeholder(call.entity.key)) keys_.push_back(call.entity.key);
+    if (!story.has_placeholder(call.arguments)) {
       written_.push_back(call);
-      if (!is_literal(call.entity.key)) written_.back().entity.key.clear();
+      if (story.has_placeholder(call.entity.key)) written_.back().entity.key.clear();
     }
     for (const entities::Scalar& each : values_of(call)) literals_.insert(unquoted(each));
   }

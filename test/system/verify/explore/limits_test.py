@@ -199,11 +199,42 @@ def test_an_interruption_ends_settling(service, tmp_path, options):
     assert process.returncode == 130 and "interrupted" in output
 
 
-def test_a_run_that_settles_long_after_the_time_limit_is_not_judged(service, tmp_path):
+def test_a_run_that_settles_long_after_the_time_limit_is_neither_a_pass_nor_a_violation(
+        service, tmp_path):
     file = service(SLOW_LOOP.replace("MARK", repr(str(tmp_path / "mark"))))
-    found = ovid.explore(file, exhaustive=True, seconds=2)
-    assert not found.complete and "never still failed" in found.warnings["unfinished-work"]
-    assert "never still failed" in found.not_covered[-1]
+    report = str(failure_of(file, seconds=2))
+    assert re.match("no verdict within the time limit: .* while never still failed", report)
+    assert "violates" in str(failure_of(file, fuel=1000))
+
+
+def test_a_final_check_waits_for_a_monthly_timer_for_a_century_but_no_longer(service):
+    monthly = SLOW_LOOP.replace("after(1,", "after(30 * 86400,").replace("> 2000", "> 10**6")
+    assert "kept firing for 150 years" in str(failure_of(service(monthly)))
+
+
+def test_the_amounts_of_a_story_leave_no_variation_unjudged(service):
+    file = service("""
+class Till(ovid.Entity):
+    ticks: int = 0
+
+    @ovid.public
+    def pay(self, cents: int) -> None:
+        self.after(1, self.tick)
+
+    def tick(self) -> None:
+        self.ticks += 1
+        self.after(1, self.tick)
+
+@ovid.at_end
+def pays_once(world):
+    assert len(world.calls_to(Till.pay)) < 2
+
+@ovid.story
+def story(caller):
+    caller.call(Till.pay, "a", 90_000)
+""")
+    report = str(failure_of(file, vary=True, walks=5, fuel=2000, options=["--jobs=1"]))
+    assert "violates an invariant: pays_once" in report
 
 
 def test_a_search_that_runs_out_of_time_names_a_bound_with_which_it_finishes(service):
