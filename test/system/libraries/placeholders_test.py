@@ -16,6 +16,15 @@ COMPUTED = {
     "title": ('key(f"{id}".title())', "key(strings.Title(id))", None),
     "replace": ('key(str(id).replace("-", "_"))', 'key(strings.ReplaceAll(id, "-", "_"))',
                 'key(`${id}`.replaceAll("-", "_"))'),
+    "affix_replaced": ('key(str(id).replace("card-", "m-"))',
+                       'key(strings.Replace(id, "card-", "m-", 1))',
+                       'key(`${id}`.replace("card-", "m-"))'),
+    "affix_first": ('key(str(id).removeprefix("cards/"))', 'key(strings.TrimPrefix(id, "cards/"))',
+                    'key(`${id}`.replace(/^sale-/, ""))'),
+    "affix_last": ('key(str(id).removesuffix("ed"))', 'key(strings.TrimSuffix(id, "ed"))',
+                   'key(`${id}`.replace(/ed$/, ""))'),
+    "affix_named": ("key(str(id).removeprefix(PREFIX))", "key(strings.TrimPrefix(id, prefix))",
+                    None),
     "length": ("key(str(len(str(id))))", "key(fmt.Sprint(len(id)))", "key(`${`${id}`.length}`)"),
     "sum": ("key(str(int(str(n)) + 1))", "key(fmt.Sprint(n + 1))", "key(`${Number(`${n}`) + 1}`)"),
     "parity": ("key(str(int(str(n)) % 2))", "key(fmt.Sprint(n % 2))", "key(`${`${n}` % 2}`)"),
@@ -39,6 +48,7 @@ COMPUTED = {
     "model": ("keep(Code(str(id)[:9]))", None, None),
     "beside_random": ("caller.call(Till.note, str(uuid.uuid4()), str(id).upper())", None, None),
 }
+ODD = r'"\"", "\\", " ", "é", "\n", "\x00", "%d", "{}", "$&", "/", "./", "0", ""'
 # These cases begin with what the till gets.
 PASSED = {
     "alone": ("Ab-c d:", "key(id)", "key(id)", "key(id)"),
@@ -47,6 +57,13 @@ PASSED = {
              'note("<".concat(id, `|${n}|`, [id, ">"].join("")))'),
     "json": ('k:["Ab-c d"]', "note(json.dumps([str(id)]))", 'note(fmt.Sprintf("[%q]", id))',
              "note(JSON.stringify([`${id}`]))"),
+    "constants": ("k:Ab-c d", f"print({ODD}); note(str(id))", f"log.Print({ODD}); note(id)",
+                  f"[{ODD}].join(); note(`${{id}}`)"),
+    "path": ("k:a/Ab-c d", 'note(os.path.normpath(os.path.join("a", f"{id} ".strip())))',
+             'note(path.Join("a", strings.TrimSpace(id)))', 'note(join("a", `${id} `.trim()))'),
+    "template": ("k:Ab-c d42", 'note("{a}{b}".replace("{a}", str(id)).replace("{b}", str(n)))',
+                 'note(strings.ReplaceAll(id+"{b}", "{b}", fmt.Sprint(n)))',
+                 'note("{a}{b}".replace("{a}", id).replace("{b}", n))'),
     "keys": ("k:8 Ab-c d m", 'count({"8": 1, str(id): n, "m": 2})',
              'count(map[string]int{"8": 1, id: n, "m": 2})', "count({ 8: 1, [id]: n, m: 2 })"),
     "entries": ("m:", '[key(each) for each in {"m": 1, str(id): 2}]', None,
@@ -67,7 +84,7 @@ PASSED = {
 }
 PYTHON = """import base64, dataclasses, hashlib, itertools, json, os, random, time, urllib.parse
 import uuid, ovid
-COUNT, KEYS = itertools.count(), ["k"]
+COUNT, KEYS, PREFIX = itertools.count(), ["k"], "order-"
 
 @dataclasses.dataclass
 class Bill:
@@ -119,6 +136,7 @@ workload = visit
 GO = """package main
 
 import ("crypto/sha1"; "encoding/base64"; "fmt"; "log"; "net/url"; "os"; "sort"; "strings"; "ovid")
+import "path"
 
 type Bill struct{ ID string; N int }
 type Line struct{ Text string }
@@ -142,6 +160,7 @@ func unseen(w *ovid.World) error {
 }
 
 var listings int
+const prefix = "order-"
 
 func story(c *ovid.StoryCaller) {
     bill := ovid.Ask(c, (*Till).Open, "a", ovid.None{})
@@ -150,6 +169,8 @@ func story(c *ovid.StoryCaller) {
     note := func(text string) { ovid.Call(c, (*Till).Note, "k", Line{text}) }
     count := func(counts map[string]int) { ovid.Call(c, (*Till).Count, "k", Counts{counts}) }
     if listings++; os.Getenv("CASE") == "counter" { key(fmt.Sprint(listings)) }
+    if os.Getenv("CASE") == "index" { key(strings.Split(id, "-")[1]) }
+    if os.Getenv("CASE") == "unused" { ovid.Placeholder[string](bill, "ID") }
 CASES
     ovid.Call(c, (*Till).Note, id, Line{fmt.Sprint(n)}) // Go rejects an unused placeholder.
 }
@@ -161,6 +182,7 @@ func main() {
 }
 """
 JS = """import { hash } from "node:crypto";
+import { join } from "node:path";
 import { format, inspect } from "node:util";
 import * as ovid from "ovid-agents";
 class Till extends ovid.Entity {
@@ -243,6 +265,13 @@ def test_the_simulator_names_the_placeholder_and_the_line(projects, language, la
 def test_a_placeholder_is_passed_on(projects, language, case):
     status, output = ovid(projects(language), EXPLORE, case)
     assert status == 1 and re.search(rf"saw \S*{re.escape(PASSED[case][0])}\.", output), output
+
+
+@pytest.mark.parametrize("case, text", [("index", rf"(?s)out of range.*{RULE}.*main\.go:\d+"),
+                                        ("unused", r'"ID" in the result of Till\.Open is unused')])
+def test_go_explains_a_mistake(projects, case, text):
+    status, output = ovid(projects("go"), EXPLORE, case)
+    assert status != 0 and re.search(text, output), output
 
 
 @pytest.mark.parametrize("language", ["go", "js"])

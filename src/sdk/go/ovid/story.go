@@ -4,7 +4,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"go/ast"
+	"go/parser"
+	"os"
+	"path/filepath"
 	"reflect"
+	"regexp"
+	"runtime"
+	"sort"
 	"strconv"
 	"strings"
 )
@@ -28,15 +35,65 @@ type story struct {
 	replacements []string       // each probed marker, followed by its sample
 }
 
-// A sample is a first number, its step from call to call, and the ends of a string and of a float.
+// A sample is a first number, its step from call to call, a string's format and a float's end.
 type sample struct {
 	first, step    int
 	text, fraction string
 }
 
 // The text has nothing that JSON escapes or that a format interprets.
-var storySamples = []sample{{7, 1, "", ""}, {987654, -1, "", ""},
-	{987654, -1, "Ab-cd_ef.gh:ij/kl mn@op+qr,st=uv#wx|yz", ".125"}}
+var storySamples = []sample{{7, 1, "%s", ""}, {987654, -1, "%s", ""},
+	{987654, -1, "%sAb-cd_ef.gh:ij/kl mn@op+qr,st=uv#wx|yz", ".125"}}
+
+// An affix survives the trimming of spaces and the joining of a path.
+var affix = regexp.MustCompile(`^([-\w]+/|[-\w.:@+,=#|]+)$`)
+
+// Punctuation at an end tells a prefix or a suffix from a key.
+var punctuated = regexp.MustCompile(`^[\W_]|[\W_]$`)
+
+const affixesMax = 32
+
+// samplesFromStory returns samples that begin and end with a string of the story, which it may
+// replace. There are none without the source.
+func (p *program) samplesFromStory() (samples []sample) {
+	s, code := newSourceScan(p), runtime.FuncForPC(codeOf(p.Story))
+	name, line := code.FileLine(code.Entry())
+	// With -trimpath, the name of a file begins with its module.
+	if executable, _ := os.Executable(); !filepath.IsAbs(name) && s.findModule("", executable) {
+		name = filepath.Join(s.directoryOf(filepath.Dir(name)), filepath.Base(name))
+	}
+	file, err := parser.ParseFile(s.files, name, nil, 0)
+	if err != nil {
+		return nil
+	}
+	var found []string
+	isFound, end := map[string]bool{}, file.Pos()
+	ast.Inspect(file, func(node ast.Node) bool {
+		if node == nil {
+			return false
+		} else if node.End() > end && s.files.Position(node.Pos()).Line == line {
+			end = node.End()
+		}
+		literal, ok := node.(*ast.BasicLit)
+		if !ok {
+			literal, ok = s.resolve(&sourceFile{}, node).node.(*ast.BasicLit)
+		}
+		if ok && node.Pos() < end {
+			if text, _ := strconv.Unquote(literal.Value); affix.MatchString(text) && !isFound[text] {
+				found, isFound[text] = append(found, text), true
+			}
+		}
+		return true
+	})
+	sort.SliceStable(found, func(i, j int) bool {
+		one, other := punctuated.MatchString(found[i]), punctuated.MatchString(found[j])
+		return one && !other || one == other && len(found[i]) < len(found[j])
+	})
+	for i := 0; i < len(found) && i < affixesMax; i++ {
+		samples = append(samples, sample{7, 1, found[i] + "%s" + strings.Trim(found[i], "/"), ""})
+	}
+	return samples
+}
 
 // A placeholder tells Ovid to replace a marker in later calls with a part of a call's result.
 type placeholder struct {
@@ -132,7 +189,7 @@ func (s *story) sampleFor(call int, part *codec, target reflect.Value) string {
 	case target.CanFloat():
 		return s.numbers[call] + s.sample.fraction
 	}
-	return s.numbers[call] + s.sample.text
+	return fmt.Sprintf(s.sample.text, s.numbers[call])
 }
 
 func (c *codec) pointee() *codec {
@@ -211,21 +268,30 @@ func partsOf(call item, markers *strings.Replacer) []any {
 func (p *program) listStory(rep *reply) error {
 	const rule = "a story can pass a placeholder on, but cannot compare it or compute with it"
 	s := &story{round: round{program: p}, nonce: p.random.Int63n(markerStep)}
+	defer func() {
+		value := recover()
+		if err, ok := value.(runtime.Error); ok && len(s.placeholders) > 0 {
+			panic(fmt.Errorf("%w; %s", err, rule))
+		} else if value != nil {
+			panic(value)
+		}
+	}()
 	s.list()
 	if call := s.change("", sample{}); call != "" {
 		return errors.New("it must be deterministic, but another run changes " + call)
 	}
 	text, isProbed := fmt.Sprint(s.calls), map[string]bool{}
+	samples := append(storySamples, p.samplesFromStory()...)
 	for _, each := range s.placeholders {
-		for i := 0; i < len(storySamples) && !isProbed[each.label]; i++ {
-			if call := s.change(each.label, storySamples[i]); call != "" {
+		for i := 0; i < len(samples) && !isProbed[each.label]; i++ {
+			if call := s.change(each.label, samples[i]); call != "" {
 				return fmt.Errorf("the placeholder for %s is used in a way that changes %s; %s",
 					each.label, call, rule)
 			}
 		}
 		isProbed[each.label] = true
 		if !strings.Contains(text, each.Marker) {
-			return fmt.Errorf("no call has the placeholder for %s; %s", each.label, rule)
+			return fmt.Errorf("the placeholder for %s is unused; %s", each.label, rule)
 		}
 	}
 	rep.Calls, rep.Placeholders = s.calls, s.placeholders

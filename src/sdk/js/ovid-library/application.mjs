@@ -557,7 +557,7 @@ export class Application {
   }
 
   #listStory() {
-    return listStory((listing) =>
+    return listStory(String(this.story), (listing) =>
       synchronous("the story", this.story({ call: this.#callInto(listing.calls, listing) })),
     );
   }

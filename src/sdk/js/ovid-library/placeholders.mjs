@@ -5,6 +5,7 @@
 import { randomBytes } from "node:crypto";
 import { inspect, isDeepStrictEqual } from "node:util";
 
+import { tokensOf } from "./constants.mjs";
 import {
   fail,
   isRecord,
@@ -24,6 +25,10 @@ const SAMPLES = [
   (rank, { type }) =>
     `0${rank}${type === "integer" ? "" : "Ab-cd_ef.gh:ij/kl mn@op+qr,st=uv#wx|yz"}`,
 ];
+// An affix is the text of a string or of a plain regular expression. It is no number, and survives
+// the trimming of spaces and the joining of a path.
+const AFFIX = /^(?:["'`]|\/\^?)(?!\d+\W$)([-\w]+\/|[-\w.:@+,=#|]+)(?:["'`]|\$?\/\w*)$/;
+const AFFIXES_MAX = 32;
 const RULE = "a story can pass a placeholder on, but cannot compare it or compute with it";
 
 const labelOf = ({ method, path }) => `${method.label}()${pathThrough(path)}`;
@@ -45,14 +50,26 @@ function memberOf({ type, items, properties = {}, additionalProperties = {} }, n
   return [isIndex ? Number(name) : name, typeof type !== "string" && {}];
 }
 
-/** Returns the reply to `story`. `list` runs the story, and adds its calls to a Listing. */
-export function listStory(list) {
+/** Returns samples that begin and end with a string of the story, which it may replace. */
+function samplesFrom(code) {
+  const found = new Set(Array.from(tokensOf(code)).flatMap((t) => AFFIX.exec(t.source)?.[1] ?? []));
+  // Punctuation at an end tells a prefix or a suffix from a key.
+  const isWord = (text) => !/^[\W_]|[\W_]$/.test(text);
+  const ranked = [...found].sort((a, b) => isWord(a) - isWord(b) || a.length - b.length);
+  return ranked.slice(0, AFFIXES_MAX).map((text) => (rank, { type }) => {
+    return type === "integer" ? `0${rank}` : `${text}${7 + rank}${text.replace("/", "")}`;
+  });
+}
+
+/** Returns the reply to `story`. `list` runs the `code`, and adds its calls to a Listing. */
+export function listStory(code, list) {
   const listing = new Listing(`x${randomBytes(10).toString("hex")}`);
   list(listing);
   const changed = listing.change(list);
   if (changed) fail(`it must be deterministic, but another run changes ${changed}`);
+  const samples = [...SAMPLES, ...samplesFrom(code)];
   for (const label of listing.texts.keys()) {
-    for (const sample of SAMPLES) {
+    for (const sample of samples) {
       const call = listing.change(list, label, sample);
       if (call) fail(`the placeholder ${label} is used in a way that changes ${call}; ${RULE}`);
     }

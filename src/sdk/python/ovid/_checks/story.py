@@ -5,11 +5,12 @@ import copy
 import dataclasses
 import os
 import random
+import re
 import sys
 import typing
 import uuid
-from collections.abc import Callable
-from types import NoneType
+from collections.abc import Callable, Iterator
+from types import CodeType, NoneType
 from typing import Any, Concatenate, NoReturn, TypeVar, overload
 
 from .._applications.application import Application
@@ -25,10 +26,32 @@ R = TypeVar("R")
 _Entity = TypeVar("_Entity", bound=Entity)
 Selector = str | int
 _NONCE = uuid.uuid4().int  # No text of a user has it. Digits also pass for a number.
-# A sample is a first number, its step from call to call, and an end for all but integers. The end
-# has nothing that JSON escapes or that a format interprets.
-_SAMPLES = (7, 1, ""), (987654, -1, ""), (987654, -1, "Ab-cd_ef.gh:ij/kl mn@op+qr,st=uv#wx|yz")
+# A sample is a first number, its step from call to call, and a format for all but integers. Its
+# text has nothing that JSON escapes or that a format interprets.
+_SAMPLES = ((7, 1, "{}"), (987654, -1, "{}"),
+            (987654, -1, "{}Ab-cd_ef.gh:ij/kl mn@op+qr,st=uv#wx|yz"))
+# An affix is no number, and survives the trimming of spaces and the joining of a path.
+_AFFIX = re.compile(r"(?!\d+$)([-\w]+/|[-\w.:@+,=#|]+)", re.ASCII)
+_AFFIXES_MAX = 32
 _CONFIRMATIONS = 32
+
+
+def _strings_in(value: object, names: dict[str, Any]) -> Iterator[str]:
+    """Yields the string constants of code, and the strings among the globals that it names."""
+    if isinstance(value, CodeType):
+        yield from (names[name] for name in value.co_names if type(names.get(name)) is str)
+        for each in value.co_consts:
+            yield from [each] if isinstance(each, str) else _strings_in(each, names)
+
+
+def _samples_from(function: Any) -> list[tuple[int, int, str]]:
+    """Returns samples that begin and end with a string of the function, which it may replace."""
+    if not hasattr(function, "__globals__"):
+        return []
+    found = set(filter(_AFFIX.fullmatch, _strings_in(function.__code__, function.__globals__)))
+    # Punctuation at an end tells a prefix or a suffix from a key.
+    ranked = sorted(found, key=lambda text: ((text[0] + text[-1]).isalnum(), len(text), text))
+    return [(7, 1, text + "{}" + text.rstrip("/")) for text in ranked[:_AFFIXES_MAX]]
 
 
 def _selected(hint: Any, selector: Selector) -> tuple[Selector, Any]:
@@ -73,10 +96,10 @@ class _Listing:
         self.texts.setdefault(label, {})
         if label != self.probed:
             return ""
-        first, step, end = self.sample
+        first, step, form = self.sample
         is_integer = all(each in (int, NoneType) for each in choices_of(resolve(hint)))
         number = first + step * len(self.samples)
-        return self.samples.setdefault(call, f"{number}{'' if is_integer else end}")
+        return self.samples.setdefault(call, str(number) if is_integer else form.format(number))
 
     def differences(self, position: int, probe: "_Listing") -> set[str]:
         """Names the parts in which a probe's call differs, once samples replace the markers."""
@@ -233,8 +256,9 @@ class Story:
         self(caller := StoryCaller())
         if not (listing := caller._listing).calls:
             raise ValueError("it makes no call")
+        samples = *_SAMPLES, *_samples_from(self.function)
         for label in list(listing.texts):
-            for sample in _SAMPLES:
+            for sample in samples:
                 self._check(listing, label, sample)
         return {"calls": listing.calls, "placeholders": listing.placeholders}
 
