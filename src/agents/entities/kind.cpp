@@ -71,8 +71,8 @@ app::AgentKind kind_of(const std::string& type, std::shared_ptr<Application> app
   kind.traits.scope = [application](std::string_view text) {
     return scope_of(application->schema(), text);
   };
-  kind.calls = [application, version,
-                formats = std::make_shared<StringFormats>()](const app::WorkloadContext& context) {
+  kind.calls = [application, version, formats = std::make_shared<std::optional<StringFormats>>()](
+                   const app::WorkloadContext& context) {
     return default_workload({application, version, formats, context.random});
   };
   kind.application = std::move(application);

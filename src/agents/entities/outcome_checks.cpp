@@ -212,4 +212,18 @@ std::string table_objection(const EntityId& entity, const std::vector<TableChang
                      changes.size());
 }
 
+std::optional<std::string> refusal_in(const Schema& schema, const Event& event,
+                                      const Outcome& outcome) {
+  using End = Outcome::End;
+  // A start succeeds even if the function then refuses, before its first await.
+  if (const auto* const method =
+          outcome.awaited == "" ? schema.stored_method(event.entity.type, event.method) : nullptr;
+      method && method->starts_workflow)
+    if (const std::string_view reason = workflow_refusal(outcome.state); !reason.empty())
+      return std::string(reason);
+  const bool is_refused = outcome.end == End::Refused || outcome.end == End::Invalid ||
+                          (outcome.keeps_state && !outcome.text.empty());
+  return is_refused ? std::optional(outcome.text) : std::nullopt;
+}
+
 }  // namespace ovid::entities

@@ -4,8 +4,6 @@
 #include <array>
 #include <bit>
 #include <cctype>
-#include <chrono>
-#include <random>
 #include <ranges>
 #include <string_view>
 #include <utility>
@@ -13,10 +11,7 @@
 #include <fmt/format.h>
 
 #include "agents/entities/call_values.hpp"
-#include "agents/entities/check/handler_coverage.hpp"
 #include "agents/entities/json/parts.hpp"
-#include "agents/entities/outcome_checks.hpp"
-#include "agents/entities/workload.hpp"
 #include "core/base/replaced.hpp"
 
 namespace ovid::entities {
@@ -58,7 +53,6 @@ constexpr auto kCommonFormats = std::to_array<StringFormat>({
 /// obstacle. Otherwise its reason is the one that a format must change.
 constexpr std::string_view kControlString = "zq";
 constexpr std::uint64_t kDryRunsMax = 5000;
-constexpr int kProbedCallsPerMethod = 6;
 constexpr std::uint64_t kPlainCallOdds = 10;
 constexpr std::size_t kFreshDigitsMax = 6;
 
@@ -111,14 +105,6 @@ std::vector<Slot> slots_of(const Call& call) {
   }
   return slots;
 }
-
-/// A handler that is probed gets the first option of each choice, at the time when tests begin.
-class ProbeEnvironment final : public Environment {
- public:
-  base::Duration now() override { return {}; }
-  base::Duration unix_time() override { return std::chrono::seconds(1'700'000'000); }
-  std::uint32_t choose(std::uint32_t /*count*/) override { return 0; }
-};
 
 }  // namespace
 
@@ -217,40 +203,6 @@ bool StringFormats::learn(const Call& plain, const std::optional<std::string>& r
     if (const auto found = search.chosen.find(slot.parameter); found != search.chosen.end())
       by_name_[slot.name] = by_parameter_[slot.parameter] = found->second;
   return true;
-}
-
-StringFormats& StringFormats::probe(Application& application, std::uint32_t version) {
-  if (std::exchange(has_probed_, true)) return *this;
-  std::mt19937_64 generator;  // NOLINT(cert-*): Every process must find the same formats.
-  const app::RandomBelow random = [&](std::uint64_t bound) { return generator() % bound; };
-  for (const Schema::Type& type : application.schema().types) {
-    // Each method adds the state after its first call that is accepted.
-    std::vector<std::optional<StoredState>> states{std::nullopt};
-    std::set<const Schema::Method*> accepted;
-    for (std::size_t at = 0; at < states.size(); ++at) {
-      const std::optional<StoredState> before = states[at];
-      Outcome outcome;
-      const DryRun run = [&](const Call& call) {
-        const Event event = std::get<Event>(event_of(call, application.schema()));
-        ProbeEnvironment environment;
-        outcome = run_handler(application, event, before ? &*before : nullptr, environment);
-        return refusal_in(application.schema(), event, outcome);
-      };
-      for (const Schema::Method& method : type.methods) {
-        if (method.access != Schema::Access::Public || accepted.contains(&method)) continue;
-        for (int i = 0; i < kProbedCallsPerMethod; ++i) {
-          const Call plain = draw_call(application.schema(), type, method, random);
-          const std::optional<std::string> refusal = run(formatted(plain));
-          if (!learn(plain, refusal, run) && refusal) continue;
-          // The test itself will report the failure, which may be a handler that hangs.
-          if (outcome.end == Outcome::End::Failed) return *this;
-          if (accepted.insert(&method).second && !outcome.deletes && !outcome.keeps_state)
-            states.emplace_back(state_after(before.value_or(StoredState()), outcome, version));
-        }
-      }
-    }
-  }
-  return *this;
 }
 
 Call StringFormats::formatted(const Call& plain) const {

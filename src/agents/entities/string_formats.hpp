@@ -4,6 +4,7 @@
 // "c". Where an application keeps refusing them, dry runs look for a common format that it accepts,
 // such as "a@example.com" for "a".
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -11,12 +12,15 @@
 #include <optional>
 #include <set>
 #include <string>
-#include <vector>
+#include <string_view>
 
 #include "agents/entities/call.hpp"
 #include "ovid/app/agent_kinds.hpp"
 
 namespace ovid::entities {
+
+/// Only the varied workload uses the last key.
+inline constexpr std::array<std::string_view, 3> kWorkloadKeys{"a", "b", "c"};
 
 /// The formats of one application's keys and parameters. A value.
 class StringFormats {
@@ -24,9 +28,6 @@ class StringFormats {
   /// Runs a call without any effect. Returns the reason if the application refuses or rejects it.
   using DryRun = std::function<std::optional<std::string>(const Call&)>;
 
-  /// Learns from the calls that one entity can take without help from others. The result depends
-  /// only on the code, and later calls of this function do nothing.
-  StringFormats& probe(Application& application, std::uint32_t version);
   /// Takes note of a dry run of formatted(plain). After a refusal, it may look for other formats.
   /// Returns whether it has found some that the application accepts.
   bool learn(const Call& plain, const std::optional<std::string>& refusal, const DryRun& run);
@@ -50,7 +51,6 @@ class StringFormats {
   std::set<std::string> unrelated_;  // a parameter with a reason that none of the formats changes
   std::map<std::string, std::uint64_t> refusals_;  // by method and reason
   std::uint64_t dry_runs_ = 0;
-  bool has_probed_ = false;
 };
 
 }  // namespace ovid::entities

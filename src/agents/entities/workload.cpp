@@ -1,6 +1,7 @@
 #include "agents/entities/workload.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <cmath>
 #include <set>
 #include <string>
@@ -12,7 +13,9 @@
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
+#include "agents/entities/outcome_checks.hpp"
 #include "core/base/counted.hpp"
+#include "core/base/text_hash.hpp"
 
 namespace ovid::entities {
 namespace {
@@ -21,6 +24,7 @@ constexpr double kDrawnNumberMax = 1e15;
 constexpr std::size_t kShownNumbersMax = 24;
 constexpr std::size_t kComparedPerParameterMax = 8;
 constexpr std::uint64_t kCallsPerFreshKeys = 6;
+constexpr int kProbedCallsPerMethod = 6;
 
 using Json = nlohmann::json;
 
@@ -282,6 +286,14 @@ std::optional<Call> draw_call_from(const Schema& schema, const ValuePool& pool,
                  random);
 }
 
+/// A handler that is probed gets the first option of each choice, at the time when tests begin.
+class ProbeEnvironment final : public Environment {
+ public:
+  base::Duration now() override { return {}; }
+  base::Duration unix_time() override { return std::chrono::seconds(1'700'000'000); }
+  std::uint32_t choose(std::uint32_t /*count*/) override { return 0; }
+};
+
 double largest_magnitude(const Json& value, const std::vector<Schema::Comparison>& ignored) {
   if (!value.is_structured()) return value.is_number() ? std::abs(value.get<double>()) : 0;
   double largest = 0;
@@ -300,10 +312,41 @@ std::optional<Call> draw_call(const Schema& schema, const app::RandomBelow& rand
   return draw_call_from(schema, {.compared = compared_in(schema, compared)}, random);
 }
 
-Call draw_call(const Schema& schema, const Schema::Type& type, const Schema::Method& method,
-               const app::RandomBelow& random) {
-  return call_of({&type, &method}, kWorkloadKeys.front(),
-                 {.compared = compared_in(schema, Compared::Named)}, random);
+StringFormats probe_formats(Application& application, std::uint32_t version) {
+  StringFormats formats;
+  const ValuePool pool{.compared = compared_in(application.schema(), Compared::Named)};
+  std::uint64_t hash = 0;
+  const app::RandomBelow random = [&](std::uint64_t bound) {
+    return (hash = base::text_hash("probe", hash)) % bound;
+  };
+  for (const Schema::Type& type : application.schema().types) {
+    // Each method adds the state after its first call that is accepted.
+    std::vector<std::optional<StoredState>> states{std::nullopt};
+    std::set<const Schema::Method*> accepted;
+    for (std::size_t at = 0; at < states.size(); ++at) {
+      const std::optional<StoredState> before = states[at];
+      Outcome outcome;
+      const StringFormats::DryRun run = [&](const Call& call) {
+        const Event event = std::get<Event>(event_of(call, application.schema()));
+        ProbeEnvironment environment;
+        outcome = run_handler(application, event, before ? &*before : nullptr, environment);
+        return refusal_in(application.schema(), event, outcome);
+      };
+      for (const Schema::Method& method : type.methods) {
+        if (method.access != Schema::Access::Public || accepted.contains(&method)) continue;
+        for (int i = 0; i < kProbedCallsPerMethod; ++i) {
+          const Call plain = call_of({&type, &method}, kWorkloadKeys.front(), pool, random);
+          const std::optional<std::string> refusal = run(formats.formatted(plain));
+          if (!formats.learn(plain, refusal, run) && refusal) continue;
+          // The test itself will report the failure, which may be a handler that hangs.
+          if (outcome.end == Outcome::End::Failed) return formats;
+          if (accepted.insert(&method).second && !outcome.deletes && !outcome.keeps_state)
+            states.emplace_back(state_after(before.value_or(StoredState()), outcome, version));
+        }
+      }
+    }
+  }
+  return formats;
 }
 
 std::optional<std::string> DefaultCalls::operator()() {
@@ -314,7 +357,8 @@ std::optional<std::string> DefaultCalls::operator()() {
                                     .renews_entities = renews_entities},
                                    random);
   if (!call) return std::nullopt;
-  return text_of(formats->probe(*application, version).mostly_formatted(*call, random));
+  if (!*formats) *formats = probe_formats(*application, version);
+  return text_of(formats->value().mostly_formatted(*call, random));
 }
 
 app::TerminalWorkload default_workload(const DefaultCalls& calls) {

@@ -4,7 +4,6 @@
 // drawn from the JSON Schemas of the public methods. Entities have few keys, and strings are those
 // keys, so that an argument often names another entity.
 
-#include <array>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -20,9 +19,6 @@
 
 namespace ovid::entities {
 
-/// Only the varied workload uses the last key.
-inline constexpr std::array<std::string_view, 3> kWorkloadKeys{"a", "b", "c"};
-
 /// Selects among Schema::comparisons.
 enum class Compared : std::uint8_t {
   All,    ///< A value whose variable is no parameter goes to all, unless the code assigns it.
@@ -34,17 +30,18 @@ enum class Compared : std::uint8_t {
 /// keys, the numbers 0 to 2 and the compared values, so a search can enumerate all calls.
 std::optional<Call> draw_call(const Schema& schema, const app::RandomBelow& random,
                               Compared compared = Compared::None);
-/// The same for one method, with the first key and the values that are compared with its
-/// parameters.
-Call draw_call(const Schema& schema, const Schema::Type& type, const Schema::Method& method,
-               const app::RandomBelow& random);
+
+/// Learns formats from the calls that one entity can take without help from others. The result
+/// depends only on the code.
+StringFormats probe_formats(Application& application, std::uint32_t version);
 
 /// An endless sequence of such calls, for the simulator. A workflow's key can be started only once,
 /// so after every few calls, "a" and "b" give way to "a2" and "b2", and so on.
 struct DefaultCalls {
   std::shared_ptr<Application> application;
   std::uint32_t version = 0;
-  std::shared_ptr<StringFormats> formats;  ///< All runs of a process share one probe.
+  std::shared_ptr<std::optional<StringFormats>>
+      formats;  ///< All runs of a process share one probe.
   app::RandomBelow random;
   /// If this is set, half of all other keys and strings are fresh too. That is for entities which
   /// start workflows.

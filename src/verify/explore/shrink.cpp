@@ -243,6 +243,10 @@ Trial shrink_in_stages(const Model& model, Trial failure, int stages_max,
 bool reproduces(const Execution& execution, const Trial& failure) {
   if (execution.recurrence.empty())
     return execution.violation() == failure.violation && failure.recurrence.empty();
+  return fails_same_check(execution, failure);
+}
+
+bool fails_same_check(const Execution& execution, const Trial& failure) {
   return sim::is_same_check(execution.violation().value_or(""), failure.violation.value_or(""));
 }
 

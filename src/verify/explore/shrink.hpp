@@ -17,6 +17,8 @@ inline bool has_settled_long(const Trial& failure) {
 /// Returns whether the execution has ended with this failure. Timers that are known to recur fire
 /// for only one lap, after which the same check may show other values.
 bool reproduces(const Execution& execution, const Trial& failure);
+/// Returns whether it has ended with a failure of the same check, whatever its values.
+bool fails_same_check(const Execution& execution, const Trial& failure);
 
 /// Returns whether the schedule has a call from an application's workload or story. A search cannot
 /// skip such calls, so even its counterexample may shrink.

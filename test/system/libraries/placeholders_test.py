@@ -2,7 +2,7 @@
 import re
 
 import pytest
-from programs_test import EXPLORE, SIM, build, new_project, ovid
+from projects import EXPLORE, SIM, build, new_project, ovid
 
 # Each case has its code in Python, Go and JavaScript. `id` stands for "Ab-c d", and `n` for 42.
 COMPUTED = {
@@ -64,6 +64,9 @@ PASSED = {
     "template": ("k:Ab-c d42", 'note("{a}{b}".replace("{a}", str(id)).replace("{b}", str(n)))',
                  'note(strings.ReplaceAll(id+"{b}", "{b}", fmt.Sprint(n)))',
                  'note("{a}{b}".replace("{a}", id).replace("{b}", n))'),
+    "slots": ("k:Ab-c d/42", 'note("ID/NUM".replace("ID", str(id)).replace("NUM", str(n)))',
+              'note(strings.ReplaceAll(strings.ReplaceAll("ID/NUM", "ID", id), "NUM", '
+              'fmt.Sprint(n)))', 'note("ID/NUM".replace("ID", id).replace("NUM", n))'),
     "keys": ("k:8 Ab-c d m", 'count({"8": 1, str(id): n, "m": 2})',
              'count(map[string]int{"8": 1, id: n, "m": 2})', "count({ 8: 1, [id]: n, m: 2 })"),
     "entries": ("m:", '[key(each) for each in {"m": 1, str(id): 2}]', None,

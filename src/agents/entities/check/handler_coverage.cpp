@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <iterator>
+#include <optional>
 #include <utility>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include "agents/entities/call.hpp"
+#include "agents/entities/outcome_checks.hpp"
 #include "agents/entities/workflows/workflow_text.hpp"
 #include "core/base/counted.hpp"
 #include "core/base/shown.hpp"
@@ -44,20 +46,6 @@ std::string HandlerCount::added_to(const std::string& verdict) const {
   const std::string count =
       fmt::format("{} of {} never took effect", ineffective, base::counted(all, "handler"));
   return 2 * ineffective > all ? count + "; " + verdict : verdict + "; " + count;
-}
-
-std::optional<std::string> refusal_in(const Schema& schema, const Event& event,
-                                      const Outcome& outcome) {
-  using End = Outcome::End;
-  // A start succeeds even if the function then refuses, before its first await.
-  if (const auto* const method =
-          outcome.awaited == "" ? schema.stored_method(event.entity.type, event.method) : nullptr;
-      method && method->starts_workflow)
-    if (const std::string_view reason = workflow_refusal(outcome.state); !reason.empty())
-      return std::string(reason);
-  const bool is_refused = outcome.end == End::Refused || outcome.end == End::Invalid ||
-                          (outcome.keeps_state && !outcome.text.empty());
-  return is_refused ? std::optional(outcome.text) : std::nullopt;
 }
 
 void HandlerCoverage::note(const Schema& schema, const Event& event, const Outcome& outcome) {

@@ -5,7 +5,6 @@
 
 #include <cstddef>
 #include <map>
-#include <optional>
 #include <set>
 #include <string>
 #include <tuple>
@@ -70,10 +69,6 @@ struct HandlerCoverage {
   /// Returns whether a public method of the author's has run.
   bool has_run_a_call(const Schema& schema) const;
 };
-
-/// Returns the reason if the application has refused the event, or has rejected its arguments.
-std::optional<std::string> refusal_in(const Schema& schema, const Event& event,
-                                      const Outcome& outcome);
 
 /// Returns the line of a summary that names the tasks whose bodies no test runs, or nothing.
 std::string unchecked_tasks_line(const Schema& schema);

@@ -30,6 +30,19 @@ int refuse_exploration(const std::string& why) {
   return 2;
 }
 
+/// Returns why the options cannot be combined, or null if they can.
+const char* conflict_in(const ExploreOptions& options) {
+  if (options.exhaustive && (options.walks >= 0 || !options.replay.empty()))
+    return "--exhaustive excludes --walks and --replay";
+  if (options.vary && (options.exhaustive || options.walks == 0 || options.default_workload))
+    return "--vary varies a story in the random walks, so it excludes --exhaustive, --walks 0 and "
+           "--default-workload";
+  if (options.serve && options.exhaustive) return "--exhaustive excludes --serve";
+  if (options.serve && options.json) return "--json excludes --serve";
+  if (!options.serve && options.port != 0) return "--port needs --serve";
+  return nullptr;
+}
+
 /// Leaves only the applications in the service, since other agents cannot exchange messages with
 /// them. Throws base::CannotStart.
 explore::Releases prepare_upgrade(config::Configuration& service, const ExploreOptions& options) {
@@ -62,16 +75,7 @@ int run_explore(ExploreOptions options) {
   const auto seed =
       base::read_integer<std::uint64_t>(options.seed, 0, std::numeric_limits<std::uint64_t>::max());
   if (!seed) return refuse_exploration("--seed " + options.seed + " is not a number of 64 bits");
-  if (options.exhaustive && (options.walks >= 0 || !options.replay.empty()))
-    return refuse_exploration("--exhaustive excludes --walks and --replay");
-  if (options.vary && (options.exhaustive || options.walks == 0 || options.default_workload))
-    return refuse_exploration(
-        "--vary varies a story in the random walks, so it excludes --exhaustive, --walks 0 and "
-        "--default-workload");
-  if (options.serve && options.exhaustive)
-    return refuse_exploration("--exhaustive excludes --serve");
-  if (options.serve && options.json) return refuse_exploration("--json excludes --serve");
-  if (!options.serve && options.port != 0) return refuse_exploration("--port needs --serve");
+  if (const char* const conflict = conflict_in(options)) return refuse_exploration(conflict);
   auto file = read_offline(options.file, options.kinds);
   auto* const service = std::get_if<config::Configuration>(&file);
   if (!service) return refuse_exploration(options.file + " cannot be used");

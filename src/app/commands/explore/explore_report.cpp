@@ -32,7 +32,6 @@
 #include "verify/explore/application/unrolled.hpp"
 #include "verify/explore/search.hpp"
 #include "verify/explore/shrink.hpp"
-#include "verify/sim/shrinker.hpp"
 
 namespace ovid::app {
 namespace {
@@ -76,9 +75,8 @@ Traced trace_failure(const explore::Model& model, const explore::Trial& failure)
     else if (failure.schedule.settles)
       explore::settle(*execution, stages, failure.checks, model.fuel);
     if (failure.schedule.settles) execution->finish(failure.checks);
-    const bool is_alike =
-        unrolled ? sim::is_same_check(execution->violation().value_or(""), *failure.violation)
-                 : explore::reproduces(*execution, failure);
+    const bool is_alike = unrolled ? explore::fails_same_check(*execution, failure)
+                                   : explore::reproduces(*execution, failure);
     if (failure.schedule.settles && !is_alike && stages < explore::kSettleStages) continue;
     traced.execution = std::move(execution);
     return traced;

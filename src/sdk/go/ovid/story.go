@@ -79,7 +79,7 @@ func (p *program) samplesFromStory() (samples []sample) {
 			literal, ok = s.resolve(&sourceFile{}, node).node.(*ast.BasicLit)
 		}
 		if ok && node.Pos() < end {
-			if text, _ := strconv.Unquote(literal.Value); affix.MatchString(text) && !isFound[text] {
+			if text, _ := strconv.Unquote(literal.Value); !isFound[text] {
 				found, isFound[text] = append(found, text), true
 			}
 		}
@@ -89,10 +89,27 @@ func (p *program) samplesFromStory() (samples []sample) {
 		one, other := punctuated.MatchString(found[i]), punctuated.MatchString(found[j])
 		return one && !other || one == other && len(found[i]) < len(found[j])
 	})
-	for i := 0; i < len(found) && i < affixesMax; i++ {
-		samples = append(samples, sample{7, 1, found[i] + "%s" + strings.Trim(found[i], "/"), ""})
+	for _, text := range found {
+		if len(samples) < affixesMax && affix.MatchString(text) && !isSlot(text, found) {
+			samples = append(samples, sample{7, 1, text + "%s" + strings.Trim(text, "/"), ""})
+		}
 	}
 	return samples
+}
+
+// isSlot reports whether another string may be a template, in which the story replaces this one.
+func isSlot(text string, all []string) bool {
+	pattern := regexp.QuoteMeta(text) + `(\W|$)`
+	if !punctuated.MatchString(text[:1]) {
+		pattern = `\b` + pattern
+	}
+	slot := regexp.MustCompile(pattern)
+	for _, each := range all {
+		if each != text && slot.MatchString(each) {
+			return true
+		}
+	}
+	return false
 }
 
 // A placeholder tells Ovid to replace a marker in later calls with a part of a call's result.

@@ -50,12 +50,22 @@ function memberOf({ type, items, properties = {}, additionalProperties = {} }, n
   return [isIndex ? Number(name) : name, typeof type !== "string" && {}];
 }
 
+/** Returns whether another string may be a template, in which the story replaces this one. */
+function isSlot(text, strings) {
+  const escaped = text.replace(/[.+|]/g, "\\$&");
+  const slot = new RegExp(`${/^\w/.test(text) ? "\\b" : ""}${escaped}(?!\\w)`);
+  return strings.some((each) => each !== text && slot.test(each));
+}
+
 /** Returns samples that begin and end with a string of the story, which it may replace. */
 function samplesFrom(code) {
-  const found = new Set(Array.from(tokensOf(code)).flatMap((t) => AFFIX.exec(t.source)?.[1] ?? []));
+  const tokens = Array.from(tokensOf(code), ({ source }) => source);
+  const strings = tokens.filter((each) => /^["'`]/.test(each)).map((each) => each.slice(1, -1));
+  const affixes = new Set(tokens.flatMap((each) => AFFIX.exec(each)?.[1] ?? []));
+  const found = [...affixes].filter((text) => !isSlot(text, strings));
   // Punctuation at an end tells a prefix or a suffix from a key.
   const isWord = (text) => !/^[\W_]|[\W_]$/.test(text);
-  const ranked = [...found].sort((a, b) => isWord(a) - isWord(b) || a.length - b.length);
+  const ranked = found.sort((a, b) => isWord(a) - isWord(b) || a.length - b.length);
   return ranked.slice(0, AFFIXES_MAX).map((text) => (rank, { type }) => {
     return type === "integer" ? `0${rank}` : `${text}${7 + rank}${text.replace("/", "")}`;
   });

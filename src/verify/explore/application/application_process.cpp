@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "agents/entities/check/task_ends.hpp"
+#include "agents/entities/outcome_checks.hpp"
 #include "agents/entities/trace.hpp"
 #include "agents/entities/workflows/workflow_text.hpp"
 #include "core/base/check.hpp"

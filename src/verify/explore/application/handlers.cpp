@@ -181,8 +181,8 @@ void Handlers::use_default_workload() {
 
 const entities::StringFormats& Handlers::formats() {
   if (formats_) return *formats_;
-  formats_.emplace();
-  if (has_default_workload) formats_->probe(*application_, version);
+  formats_ = has_default_workload ? entities::probe_formats(*application_, version)
+                                  : entities::StringFormats();
   std::set<std::string> calls(default_calls_.begin(), default_calls_.end());
   for (const std::string& each : default_calls_)
     calls.insert(

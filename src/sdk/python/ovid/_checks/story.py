@@ -44,11 +44,18 @@ def _strings_in(value: object, names: dict[str, Any]) -> Iterator[str]:
             yield from [each] if isinstance(each, str) else _strings_in(each, names)
 
 
+def _is_slot(text: str, strings: set[str]) -> bool:
+    """Returns whether another string may be a template, in which the story replaces this one."""
+    slot = re.compile(r"\b" * text[0].isalnum() + re.escape(text) + r"(?!\w)")
+    return any(slot.search(each) for each in strings if each != text)
+
+
 def _samples_from(function: Any) -> list[tuple[int, int, str]]:
     """Returns samples that begin and end with a string of the function, which it may replace."""
     if not hasattr(function, "__globals__"):
         return []
-    found = set(filter(_AFFIX.fullmatch, _strings_in(function.__code__, function.__globals__)))
+    strings = set(_strings_in(function.__code__, function.__globals__))
+    found = [each for each in strings if _AFFIX.fullmatch(each) and not _is_slot(each, strings)]
     # Punctuation at an end tells a prefix or a suffix from a key.
     ranked = sorted(found, key=lambda text: ((text[0] + text[-1]).isalnum(), len(text), text))
     return [(7, 1, text + "{}" + text.rstrip("/")) for text in ranked[:_AFFIXES_MAX]]
