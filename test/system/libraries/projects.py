@@ -18,7 +18,7 @@ def ovid(project, command, case=""):
 
 
 def new_project(parent, language, files):
-    if (tool := {"go": "go", "js": "node"}.get(language)) and not shutil.which(tool):
+    if (tool := {"go": "go", "js": "node", "ts": "node"}.get(language)) and not shutil.which(tool):
         pytest.skip(f"{tool} is not installed")
     options = [f"--{language}"] if tool else []
     subprocess.run([support.OVID, "new", "bank", *options], cwd=parent, check=True)
