@@ -324,7 +324,7 @@ class Exploration {
     double seconds = kShrinkSecondsMax;
     if (explore::has_settled_long(failure)) {
       seconds = std::min(seconds, seconds_ * (kLivelockTimeFactor / 2) - clock_.seconds() / 2);
-      // Recurring timers are rarely the cause of a failure, which the report must not bury.
+      // If only timers have recurred, the cause lies elsewhere, and shrinking has to find it.
       if (!failure.is_endless)
         seconds = std::max(seconds, std::min(seconds_ / 2, kShrinkSecondsMax));
       deadline_ = clock_.seconds() + 2 * seconds;
