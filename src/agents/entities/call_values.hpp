@@ -23,6 +23,7 @@ struct Scalar {
 
 /// Returns a name without case and underscores, so that Go's `TotalCents` equals `total_cents`.
 std::string plain_name(std::string_view name);
+/// Returns the text as a JSON string.
 std::string json_of(std::string_view text);
 
 std::vector<Scalar> scalars_in(std::string_view json);

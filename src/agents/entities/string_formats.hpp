@@ -46,8 +46,7 @@ class StringFormats {
 
   /// Both maps have positions in the list of formats.
   std::map<std::string, std::size_t> by_parameter_, by_name_;
-  std::set<std::string>
-      accepted_;  // the parameters and keys whose drawn strings have been accepted
+  std::set<std::string> accepted_;   // the parameters whose drawn strings have been accepted
   std::set<std::string> unrelated_;  // a parameter with a reason that none of the formats changes
   std::map<std::string, std::uint64_t> refusals_;  // by method and reason
   std::uint64_t dry_runs_ = 0;

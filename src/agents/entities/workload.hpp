@@ -26,22 +26,22 @@ enum class Compared : std::uint8_t {
   None,
 };
 
+/// Learns formats from the calls that one entity can take without help from others. The result
+/// depends only on the code.
+StringFormats probe_formats(Application& application, std::uint32_t version);
+
 /// Draws a call of a public method that is not a query; nullopt if there is none. It has one of two
 /// keys, the numbers 0 to 2 and the compared values, so a search can enumerate all calls.
 std::optional<Call> draw_call(const Schema& schema, const app::RandomBelow& random,
                               Compared compared = Compared::None);
-
-/// Learns formats from the calls that one entity can take without help from others. The result
-/// depends only on the code.
-StringFormats probe_formats(Application& application, std::uint32_t version);
 
 /// An endless sequence of such calls, for the simulator. A workflow's key can be started only once,
 /// so after every few calls, "a" and "b" give way to "a2" and "b2", and so on.
 struct DefaultCalls {
   std::shared_ptr<Application> application;
   std::uint32_t version = 0;
-  std::shared_ptr<std::optional<StringFormats>>
-      formats;  ///< All runs of a process share one probe.
+  /// The result of the one probe that all runs of a process share.
+  std::shared_ptr<std::optional<StringFormats>> formats;
   app::RandomBelow random;
   /// If this is set, half of all other keys and strings are fresh too. That is for entities which
   /// start workflows.

@@ -207,7 +207,7 @@ Guide::Guide(const Model& model, std::uint64_t seed, const Bounds& bounds)
     const Actor& actor = model.agents[agent];
     for (Handlers* code : {actor.handlers.get(), actor.previous.get()})
       if (code && code->has_default_workload) generator_of(code);
-    if (!model.varies || actor.callers.empty() || !model.story_of(actor.callers.front())) continue;
+    if (!model.varies || !model.has_story(actor)) continue;
     CallGenerator& generator = generator_of(actor.handlers.get());
     sources_.variations.try_emplace(actor.callers.front(), model, agent, generator, random_.next());
   }

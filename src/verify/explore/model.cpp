@@ -139,9 +139,8 @@ void Model::add_callers(Index agent, int callers_per_agent) {
 void Model::add_second_callers() {
   first_second_caller_ = static_cast<Index>(callers.size());
   for (Index agent = 0; agent < agents.size(); ++agent) {
-    std::vector<Index>& own = agents[agent].callers;
-    if (own.empty() || !story_of(own.front())) continue;
-    own.push_back(static_cast<Index>(callers.size()));
+    if (!has_story(agents[agent])) continue;
+    agents[agent].callers.push_back(static_cast<Index>(callers.size()));
     callers.push_back(agent);
     stories_.emplace_back();
     previous_stories_.emplace_back();

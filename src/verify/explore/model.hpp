@@ -108,8 +108,8 @@ struct Coverage {
   /// By a hash of the schedule, this has the verdicts that no process needs to reach again.
   std::map<std::uint64_t, Livelock> livelocks{};
   std::map<Index, entities::StoryCoverage> followed{};  ///< for each of Model::followed
-  std::string
-      stopped_run{};  ///< It describes one that Model::is_overdue has left without a verdict.
+  /// A description of a run that Model::is_overdue has left without a verdict.
+  std::string stopped_run{};
 
   static auto fields(auto& self) {
     return std::tie(self.sometimes, self.has_called, self.has_replied, self.warnings,
@@ -142,6 +142,10 @@ class Model {
   /// in it.
   const entities::Story* story_of(Index caller, bool is_old = false) const {
     return (is_old ? previous_stories_ : stories_)[caller].get();
+  }
+  /// Returns whether the agent's current code has a story.
+  bool has_story(const Actor& agent) const {
+    return !agent.callers.empty() && story_of(agent.callers.front()) != nullptr;
   }
   /// Gives each application with a story a second caller, for the calls that `varies` adds. It has
   /// no workload, and comes after all other callers, so that those keep their names.

@@ -78,10 +78,11 @@ class Shrinker {
   /// The first option of an attempt has no fault, and so needs no retry or compensation.
   void remove_faults() {
     for (std::size_t i = size(); i-- > kept_;) {
-      std::vector<Step> steps = best_.schedule.steps;
-      if (i >= size() || steps[i].action != Action::EndTask ||
-          std::ranges::all_of(steps[i].choices, std::logical_not()))
+      if (i >= size()) continue;
+      const Step& step = best_.schedule.steps[i];
+      if (step.action != Action::EndTask || std::ranges::all_of(step.choices, std::logical_not()))
         continue;
+      std::vector<Step> steps = best_.schedule.steps;
       steps[i].choices.clear();
       attempt(std::move(steps));
     }

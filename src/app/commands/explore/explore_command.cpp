@@ -1,5 +1,6 @@
 #include "app/commands/explore/explore_command.hpp"
 
+#include <algorithm>
 #include <cstdint>
 #include <limits>
 #include <utility>
@@ -116,8 +117,8 @@ int run_explore(ExploreOptions options) {
         "--network unreliable, --restarts, --disconnects and --crashes do not apply to an "
         "application, because its entities cannot observe those faults; ovid sim injects them");
   configure(model, options, saved);
-  if (options.vary && (model.callers.empty() || !model.is_second_caller(static_cast<explore::Index>(
-                                                    model.callers.size() - 1))))
+  if (options.vary &&
+      std::ranges::none_of(model.agents, [&](const auto& each) { return model.has_story(each); }))
     return refuse_exploration("--vary needs an application with a story, and " + options.file +
                               " has none");
   std::variant<explore::Schedule, std::string> parsed = explore::Schedule{*seed, {explore::Step()}};

@@ -432,7 +432,7 @@ std::string refused_story_calls(const explore::Coverage& coverage) {
 std::string uncancelled_workflows(const explore::Model& model, const explore::Coverage& coverage) {
   std::string lines;
   for (const explore::Actor& each : model.agents) {
-    if (each.callers.empty() || !model.story_of(each.callers.front())) continue;
+    if (!model.has_story(each)) continue;
     const std::vector<std::string> names =
         covered_by(*each.handlers, coverage).uncancelled_workflows(each.handlers->schema());
     if (!names.empty())

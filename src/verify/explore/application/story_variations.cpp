@@ -203,13 +203,17 @@ bool StoryVariations::change_number(Execution& execution, const entities::Call& 
 std::string StoryVariations::other_number(const entities::Scalar& value, bool is_boundary) {
   const entities::Schema& schema = model_.agents[agent_].handlers->schema();
   const double number = number_in(value.json);
-  std::vector<double> others{0, 1, -number};
-  for (const entities::Schema::Comparison& each : schema.comparisons)
-    if (!each.value.starts_with('"') && entities::plain_name(each.name) == value.name)
-      for (const int offset : {-1, 0, 1}) others.push_back(number_in(each.value) + offset);
-  if (!is_boundary) others = {number - 1, number + 1, number / 2, 2 * number};
-  if (!is_boundary && !schema.constants.empty())
-    for (const int offset : {-1, 0, 1}) others.push_back(any(schema.constants) + offset);
+  std::vector<double> others;
+  if (is_boundary) {
+    others = {0, 1, -number};
+    for (const entities::Schema::Comparison& each : schema.comparisons)
+      if (!each.value.starts_with('"') && entities::plain_name(each.name) == value.name)
+        for (const int offset : {-1, 0, 1}) others.push_back(number_in(each.value) + offset);
+  } else {
+    others = {number - 1, number + 1, number / 2, 2 * number};
+    if (!schema.constants.empty())
+      for (const int offset : {-1, 0, 1}) others.push_back(any(schema.constants) + offset);
+  }
   const double other = any(others);
   if (!(std::abs(other) < kVariedNumberMax)) return value.json;
   return value.json.find_first_of(".eE") != std::string::npos ? fmt::format("{}", other)
