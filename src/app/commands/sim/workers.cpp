@@ -189,13 +189,13 @@ Workers::~Workers() {
   munmap(counters_, children_.size() * sizeof(WorkerCounters));
 }
 
-void Workers::stop(bool is_urgent) {
-  is_urgent_ |= is_urgent;
+void Workers::stop() {
   for (std::size_t i = 0; i < children_.size(); ++i) counters_[i].stop = true;
 }
 
 void Workers::cancel(bool is_urgent) {
-  stop(is_urgent);
+  stop();
+  is_urgent_ |= is_urgent;
   for (std::size_t i = 0; i < children_.size(); ++i) counters_[i].cancel = true;
 }
 

@@ -54,10 +54,10 @@ class Workers {
   /// Returns the next result in order, or nullopt once all workers have exited. Calls `tick` at
   /// least ten times a second.
   std::optional<Result> next(const std::function<void()>& tick);
-  /// Asks the workers to exit after their current tasks. If `is_urgent`, one that hangs is killed
-  /// after a second.
-  void stop(bool is_urgent = false);
-  /// Like stop(), but also asks the workers to give up their current tasks.
+  /// Asks the workers to exit after their current tasks.
+  void stop();
+  /// Like stop(), but also asks the workers to give up their current tasks. If `is_urgent`, one
+  /// that hangs is killed after a second.
   void cancel(bool is_urgent);
   const WorkerCounters& first_counters() const { return *counters_; }
 
