@@ -57,4 +57,26 @@ class Board extends ovid.Entity {
   }
 }
 
-ovid.serve(import.meta.url, { entities: { Counter, Board } });
+const increment = ovid.task({
+  timeout: 10,
+  uses: [],
+  /** @param {number} number */
+  run: (_, number) => number + 1,
+});
+
+class Steps extends ovid.Workflow {
+  static api = {
+    start: ovid.public(["number", ovid.integer], ["steps", ovid.integer]).returns(ovid.integer),
+  };
+
+  /**
+   * @param {number} number
+   * @param {number} steps
+   */
+  async start(number, steps) {
+    for (let step = 0; step < steps; step++) number = await this.run(increment, number);
+    return number;
+  }
+}
+
+ovid.serve(import.meta.url, { entities: { Counter, Board, Steps }, tasks: { increment } });
