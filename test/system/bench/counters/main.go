@@ -1,7 +1,12 @@
 // Counter is the application of `ovid-bench http` and `tables`, in Go.
 package main
 
-import "ovid"
+import (
+	"context"
+	"time"
+
+	"ovid"
+)
 
 // A Counter holds a total.
 type Counter struct {
@@ -61,9 +66,35 @@ func (b *Board) Add(ctx *ovid.Context, args ScoreArgs) (int, error) {
 	return b.Put(ctx, ScoreArgs{args.Player, former + args.Score})
 }
 
-var app = &ovid.App{Entities: []ovid.Entity{
+var increment = &ovid.Task[int, int]{
+	Name: "increment", Timeout: 10 * time.Second, Uses: []ovid.AnyOutside{},
+	Func: func(_ context.Context, _ ovid.Attempt, number int) (int, error) { return number + 1, nil },
+}
+
+// Steps is a workflow that awaits tasks in a row.
+type Steps struct {
+	ovid.Workflow[int]
+}
+
+// StepsArgs are the arguments of Start.
+type StepsArgs struct {
+	Number int `json:"number"`
+	Steps  int `json:"steps"`
+}
+
+// Start increments the number once in each step, and returns it.
+func (*Steps) Start(ctx *ovid.WorkflowContext, args StepsArgs) (number int, err error) {
+	number = args.Number
+	for i := 0; i < args.Steps && err == nil; i++ {
+		number, err = ovid.Run(ctx, increment, number).Await(ctx)
+	}
+	return number, err
+}
+
+var app = &ovid.App{Tasks: []ovid.AnyTask{increment}, Entities: []ovid.Entity{
 	{Type: Counter{}, Public: []any{(*Counter).Add}, Queries: []any{(*Counter).Value}},
 	{Type: Board{}, Public: []any{(*Board).Fill, (*Board).Put, (*Board).Add}},
+	{Type: Steps{}, Public: []any{(*Steps).Start}},
 }}
 
 func main() { app.Main() }
