@@ -103,9 +103,9 @@ class Library:
                                     else self.process("sandbox").ask(type="describe"))
         return self._processes[role]
 
-    def variant(self, name: str) -> "Library":
-        """Returns the library of another variant of the application; see Worker.hello."""
-        return Library(["env", f"VARIANT={name}", *self.worker_command], self._sandbox_command)
+    def variant(self, name: str) -> list[Any]:
+        """Returns the worker's command for a variant of the application; see Worker.hello."""
+        return ["env", f"VARIANT={name}", *self.worker_command]
 
     def close(self) -> None:
         while self._processes:

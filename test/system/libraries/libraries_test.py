@@ -3,16 +3,19 @@
 It also compares them on random workflows; see random_workflows.py.
 """
 import contextlib
+import functools
 import json
 import pathlib
 import shutil
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from typing import Any
 
 import pytest
 import random_workflows
 import table
+from hostile_worker import HostileWorker
 from hosts import VIEW, Library, Sandbox, Worker
 from support import LONG, OVID, TIMEOUT, seeds
 
@@ -23,20 +26,27 @@ CASES = [case for path in sorted(HERE.glob("cases/*.txt")) for case in table.rea
 RANDOM_WORKFLOWS = 3000 if LONG else 150
 
 
-@pytest.fixture(scope="module")
-def libraries(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, Library]]:
-    """Has the languages that are installed."""
-    found = {"python": Library([*PYTHON, "-m", "ovid._worker", HERE / "python", "subject"],
-                               [*PYTHON, HERE / "python/sandbox.py"])}
+def installed(subjects: pathlib.Path, scratch: pathlib.Path,
+              *python_variables: str) -> dict[str, Library]:
+    """Returns the languages that are installed. Go and JavaScript use the subjects' checkout."""
+    python = ["env", *python_variables, *PYTHON]
+    found = {"python": Library([*python, "-m", "ovid._worker", subjects / "python", "subject"],
+                               [*python, subjects / "python/sandbox.py"])}
     if shutil.which("node"):
-        found["js"] = Library(["node", HERE / "js/subject.mjs"], ["node", HERE / "js/sandbox.mjs"])
+        found["js"] = Library(["node", subjects / "js/subject.mjs"],
+                              ["node", subjects / "js/sandbox.mjs"])
     if shutil.which("go"):
         # Without -trimpath, the program knows where its source is, in which it looks for hazards.
-        program = tmp_path_factory.mktemp("go") / "subject"
+        program = scratch / "subject"
         subprocess.run(["go", "build", "-buildvcs=false", "-o", program],
-                       cwd=HERE / "go", check=True)
+                       cwd=subjects / "go", check=True)
         found["go"] = Library([program], [program, "sandbox"])
-    yield found
+    return found
+
+
+@pytest.fixture(scope="module")
+def libraries(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, Library]]:
+    yield (found := installed(HERE, tmp_path_factory.mktemp("go")))
     for library in found.values():
         library.close()
 
@@ -85,23 +95,34 @@ def test_only_a_test_wants_the_constants(tmp_path: pathlib.Path, command: str,
     assert json.loads((tmp_path / "worker.hello").read_text())["wants_constants"] is is_wanted
 
 
-def test_random_workflows_agree(libraries: dict[str, Library]) -> None:
+def compare_random_workflows(libraries: dict[str, Library], references: dict[str, Library],
+                             is_excused: Callable[[str, str, Any, Any], bool]) -> None:
     if missing := set(table.LANGUAGES) - libraries.keys():
         pytest.skip(f"the runtime of {' and '.join(sorted(missing))} is not installed")
     reached: set[str] = set()
     with contextlib.ExitStack() as stack:
-        pairs = {name: (each, stack.enter_context(contextlib.closing(each.variant("later"))))
-                 for name, each in libraries.items()}
+        def worker(name: str, variant: str) -> HostileWorker:
+            return stack.enter_context(contextlib.closing(HostileWorker(
+                libraries[name].variant(variant), references[name].variant(variant), seeds.seed(),
+                functools.partial(is_excused, name))))
+
+        workers = {name: (each, worker(name, ""), worker(name, "later"))
+                   for name, each in libraries.items()}
         for seed in range(seeds.seed(), seeds.seed() + RANDOM_WORKFLOWS):
             try:
-                reached |= random_workflows.compare(seed, pairs)
+                reached |= random_workflows.compare(seed, workers)
             except Exception as error:
                 error.add_note(f"To replay this workflow first: OVID_SEED={seed} meson test -C "
                                "build --setup regular libraries/libraries "
-                               "--test-args '-k random_workflows'")
+                               "--test-args '-k random_workflows'\nIf the failure needs the "
+                               f"earlier workflows, repeat this test with OVID_SEED={seeds.seed()}")
                 raise
     if LONG:
         assert not random_workflows.FEATURES - reached
+
+
+def test_random_workflows_agree(libraries: dict[str, Library]) -> None:
+    compare_random_workflows(libraries, libraries, lambda *_: False)
 
 
 @pytest.mark.parametrize("expected, seen", [

@@ -8,8 +8,12 @@ if python_package.length() > 0
   endforeach
   test('libraries/libraries long', package_python,
     args: [pytest[1], files('libraries_test.py'), '-k', 'random_workflows'],
-    env: package_env + {'OVID_LONG': '1'}, depends: python_package, timeout: 900,
+    env: package_env + {'OVID_LONG': '1'}, depends: python_package, timeout: 1800,
     suite: long_nightly)
+  test('libraries/previous_libraries', package_python,
+    args: [pytest[1], files('previous_libraries_test.py')],
+    env: package_env + {'OVID_LONG': '1'}, depends: python_package, timeout: 1800,
+    suite: ['long', 'upgrade'])
   test('libraries/libraries newest runtimes', python,
     args: [newest_runner, files('libraries_test.py')],
     depends: [python_package, ovid], timeout: 900, suite: long_nightly)

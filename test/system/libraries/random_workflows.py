@@ -2,6 +2,7 @@
 
 The workflow is a script of the actions in python/flow.py, and the events are commands of
 hosts.Worker. All libraries must give the same outcome for each event, including the journal.
+Each worker is also compared with a reference; see hostile_worker.py.
 """
 import contextlib
 import json
@@ -10,21 +11,24 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from hosts import LEVEL, Library, Worker
+from hosts import LEVEL, Library, Process, Worker
 from table import Fields
 
 Command = tuple[str, ...]
-EVENTS = 20  # for each workflow
+EVENTS = 20  # for each workflow, after those that its prelude needs
+NEWEST_LEVEL = 8
 SECONDS = ("-1", "0", "0.25", "1", "1", "5", "5")
 # Values include the characters that one encoder of JSON escapes and another does not.
-VALUES = ("a", "b", "", "<é\u2028😀\"")
+VALUES = ("a", "a", "b", "b", "", "<é\u2028😀\"", '\\"}],{"', "~" * 600 + "a" + "~" * 600)
+LARGE_LABEL = "L" * 1100  # A replay may skip an argument of this size, so no step varies it.
 # A long run that has not reached all of these would compare too little; see _features.
 FEATURES = frozenset((
     "sends", "timers", "tasks", "cancellations", "sends_before_restart", "deletes", "error", "log",
     "parent", "signals", "gather", "fields", "end result", "end refusal", "task result",
     "task refusal", "task gave_up", "call result", "child result", "send", "cancel", "now",
     "unix_time", "random", "sleep result", "receive result", "receive timed_out", "cancelled",
-    "first result", "first timed_out", "race result", "race timed_out", "queue_full", "end class"))
+    "first result", "first timed_out", "race result", "race timed_out", "queue_full", "end class",
+    "long journal"))
 
 
 class Script:
@@ -57,7 +61,7 @@ class Script:
         draw, actions = self._draw, []
         self._handles, self._unread = 0, []
         for _ in range(draw.randint(1, 8)):
-            kinds = [self._start] * 3 + [self._effect] + [self._handled_wait] * 2
+            kinds = [self._start] * 3 + [self._effect, self._mutation] + [self._handled_wait] * 2
             actions.append(draw.choice(kinds + [self._use] * 6 * (self._handles > 0))())
         if draw.random() < 0.95:
             actions += [f"cancel {each}" if self._can_stop and draw.random() < 0.3
@@ -69,12 +73,16 @@ class Script:
         self._handles += 1
         key = f"k{self._handles}"
         return self._draw.choice(("run charge x", f"run mail {key}", "run hold x",
-                                  f"call {key} x", f"child {key} x"))
+                                  f"call {key} x", f"child {key} x", f"call {key} {LARGE_LABEL}"))
 
     def _effect(self) -> str:
         # The bound is 1, because Python's worker takes no `choices` outside a search.
         return self._draw.choice(("send s x", "note n", "log l", "now", "unix_time", "random 1",
-                                  "version", "guarded send s new", "new note changed"))
+                                  "version", "guarded send s new", "new note changed",
+                                  "old send s old"))
+
+    def _mutation(self) -> str:
+        return self._draw.choice(("scribble a", "try fetch", "try collect 5"))
 
     def _cleanup(self) -> str:
         """Catches no timeout, because Go would name that one if the function ends by another."""
@@ -144,9 +152,9 @@ def _comparable(reply: Fields) -> Fields:
 class RecordingWorker(Worker):
     """Keeps the outcome of each event, since one command may cause several."""
 
-    def __init__(self, library: Library, later: Library) -> None:
+    def __init__(self, library: Library, first: Process, later: Process) -> None:
         super().__init__(library)
-        self._later = later
+        self._own_processes["handlers"], self._later = first, later
         self.outcomes: list[Fields] = []
 
     def _checked(self, reply: Fields) -> Fields:
@@ -166,23 +174,44 @@ class RecordingWorker(Worker):
 
     def upgrade(self) -> Fields:
         """Goes on with the variant `later`, in a process that all workflows share."""
-        self._own_processes["handlers"], self._code_version = self._later.process("handlers"), 2
+        self._own_processes["handlers"], self._code_version = self._later, 2
         return self._viewed({})
+
+
+def _hand(value: str) -> Command:
+    return "event", "call", "hand", json.dumps([value])
+
+
+def _stock(value: str) -> Command:
+    return "answer_with", "stock", json.dumps({"result": {"items": [value]}})
+
+
+def _prelude(draw: random.Random, seed: int) -> tuple[list[str], list[Command]]:
+    """Returns actions that fill the journal before the script, and the events that end them."""
+    padding, steps = draw.choices(((0, 0), (0, 2), (20, 2), (100, 3)), (75, 15, 7, 3))[0]
+    if seed % 150 == 0:  # The regular test has exactly one of these slow workflows.
+        padding, steps = 0, 55
+    actions = (f"repeat {padding} send s x ; repeat {steps} fetch ; repeat {steps} collect 5 ;"
+               if steps else "")
+    return actions.split(), [event(draw.choice(VALUES)) for event in (_stock, _hand)
+                             for _ in range(steps)]
 
 
 def _next_event(draw: random.Random, view: Fields, start: Command, has_classes: bool) -> Command:
     value = draw.choice(VALUES)
     events: list[Command] = [("advance", "1"), ("advance", "5"), ("tell", value)] * 2
+    events.append(_hand(value))
     events.append(draw.choice([
-        ("cancel",), ("cancel",), ("result",), ("query",), ("upgrade",), ("level", str(LEVEL)),
-        ("advance", "600"), ("event", "send", "#cancel", '["Flow","p",3]'), start]))
+        ("cancel",), ("cancel",), ("result",), ("query",), ("upgrade",), ("advance", "600"),
+        ("level", str(NEWEST_LEVEL)), ("event", "send", "#cancel", '["Flow","p",3]'), start]))
     events += [("decode",)] * view["exists"]
     names = [each.split()[0] for each in view["tasks"]]
     for at, name in enumerate(names):
         events += [(end, name, value or "v", str(names[:at].count(name)))
                    for end in ("finish", "finish", "refuse", "give_up")]
     for key in view["calls"]:
-        events += [(end, key, value) for end in ("answer", "answer", "deny")]
+        events += [_stock(value) if key == "stock" else ("answer", key, value)] * 2
+        events.append(("deny", key, value))
         events.append(("answer_with", key, draw.choice((
             '{"gave_up":"terminated"}', '{"refusal":"late","timed_out":true}',
             '{"refusal":"cancelled","cancelled":true}'))))
@@ -194,6 +223,7 @@ def _features(outcome: Fields) -> Iterator[str]:
     """Names what an outcome has reached, such as "timers", "gather" or "sleep cancelled"."""
     record = outcome.get("state", {}).get("#workflow", {})
     yield from (*outcome, *record, *(f"end {each}" for each in record.get("end", ())))
+    yield from ["long journal"] * (len(record.get("journal", ())) > 100)
     for entry in record.get("journal", ()):
         kind = "race" if "@" in entry.get("name", "") else entry["kind"]
         yield from (kind, *(f"{kind} {each}" for each in entry.get("outcome", ())))
@@ -209,25 +239,26 @@ def _difference(outcomes: Mapping[str, list[Fields]]) -> str:
     return ""
 
 
-def compare(seed: int, libraries: Mapping[str, tuple[Library, Library]]) -> set[str]:
+def compare(seed: int, libraries: Mapping[str, tuple[Library, Process, Process]]) -> set[str]:
     """Runs one workflow, and returns the features that it has reached.
 
-    Each language has its library, and that of the variant `later`.
+    Each language has its library, a worker, and a worker of the variant `later`.
     """
     reached: set[str] = set()
     draw = random.Random(seed)
-    level = draw.choice((5, LEVEL, LEVEL, LEVEL))
+    level = draw.choice((5, LEVEL, NEWEST_LEVEL, NEWEST_LEVEL))
     has_classes = draw.random() < 0.1  # Go has no subclasses of Refused, and so is left out.
-    start = (draw.choice(("call", "adopt")), *Script(draw, level, has_classes).words())
+    prelude, its_events = _prelude(draw, seed)
+    start = (draw.choice(("call", "adopt")), *prelude, *Script(draw, level, has_classes).words())
     commands: list[Command] = [("level", str(level)), *[("tell", "early")] * draw.randrange(2),
-                               start]
+                               start, *its_events]
     if draw.random() < 0.02:  # These fill the queue, and make every further step slow.
         commands += [("tell_long", "100000")] * 2
     with contextlib.ExitStack() as stack:
         hosts = {language: stack.enter_context(RecordingWorker(*each))
                  for language, each in libraries.items() if not (has_classes and language == "go")}
         views = [host.workflow() for host in hosts.values()]
-        for count in range(EVENTS):
+        for count in range(EVENTS + len(its_events)):
             if count == len(commands):
                 commands.append(_next_event(draw, views[0], start, has_classes))
             name, *words = commands[count]

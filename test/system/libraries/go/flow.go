@@ -23,6 +23,10 @@ func (*Desk) Serve(_ *ovid.Context, label string) (string, error) {
 	return label + "!", nil
 }
 
+func (*Desk) Stock(_ *ovid.Context, label string) (map[string][]string, error) {
+	return map[string][]string{"items": {label}}, nil
+}
+
 func (*Desk) Look(*ovid.Context, ovid.None) (string, error) { return "seen", nil }
 
 type Flow struct {
@@ -93,6 +97,9 @@ func (f *Flow) Act(ctx *ovid.WorkflowContext, script Script) (result string, err
 			return ovid.Restart(ctx, (*Flow).Act, script)
 		case "finally":
 			last = append(last, action[1:])
+		case "scribble":
+			f.Notes = append(f.Notes, action[1])
+			action[1] += "!"
 		default:
 			if err := run.perform(action); err != nil {
 				return "", err
@@ -114,6 +121,10 @@ func (f *Flow) Tell(_ *ovid.SignalContext, text string) (string, error) {
 	return "told " + text, nil
 }
 
+func (*Flow) Hand(_ *ovid.SignalContext, text string) (map[string][]string, error) {
+	return map[string][]string{"items": {text}}, nil
+}
+
 func (f *Flow) Peek(*ovid.Context, Scripted) (string, error) {
 	return strings.Join(f.Notes, ","), nil
 }
@@ -121,6 +132,14 @@ func (f *Flow) Peek(*ovid.Context, Scripted) (string, error) {
 func (r *flowRun) note(text string, err error) error {
 	if err == nil {
 		r.Notes = append(r.Notes, text)
+	}
+	return err
+}
+
+func (r *flowRun) spoil(value map[string][]string, err error) error {
+	if err == nil {
+		r.Notes = append(r.Notes, value["items"][0])
+		value["items"][0] += "!"
 	}
 	return err
 }
@@ -219,6 +238,10 @@ func (r *flowRun) await(name string, words []string) error {
 		return ctx.Sleep(seconds(number(words[0])))
 	case "receive":
 		return r.note(ovid.Receive(ctx, (*Flow).Tell, seconds(number(words[0]))))
+	case "fetch":
+		return r.spoil(ovid.Ask(ctx, (*Desk).Stock, "stock", "x").Await(ctx))
+	case "collect":
+		return r.spoil(ovid.Receive(ctx, (*Flow).Hand, seconds(number(words[0]))))
 	}
 	os.Exit(2)
 	return nil

@@ -45,6 +45,9 @@ export class Desk extends ovid.Entity {
     if (label === "no") throw new ovid.Refused("closed");
     return `${label}!`;
   }
+  stock(label) {
+    return { items: [label] };
+  }
   look() {
     return "seen";
   }
@@ -54,6 +57,7 @@ export class Flow extends ovid.Workflow {
   static api = {
     act: ovid.public(script).returns(ovid.string),
     tell: ovid.signal(["text", ovid.string]),
+    hand: ovid.signal(["text", ovid.string]),
     peek: ovid.query(script).returns(ovid.string),
   };
   static retention = 600;
@@ -69,7 +73,10 @@ export class Flow extends ovid.Workflow {
         if (verb === "restart") return this.restart(script.slice(index + 1));
         if (verb === "again") return this.restart(script);
         if (verb === "finally") last.push(words);
-        else await this.#perform([verb, ...words], handles);
+        else if (verb === "scribble") {
+          this.notes.push(words[0]);
+          script[index][1] += "!";
+        } else await this.#perform([verb, ...words], handles);
       }
       return "done";
     } finally {
@@ -82,8 +89,16 @@ export class Flow extends ovid.Workflow {
     if (text === "write") this.notes.push(text);
     return `told ${text}`;
   }
+  hand(text) {
+    return { items: [text] };
+  }
   peek() {
     return this.notes.join();
+  }
+
+  #spoil({ items }) {
+    this.notes.push(items[0]);
+    items[0] += "!";
   }
 
   async #perform([verb, ...words], handles) {
@@ -117,6 +132,8 @@ export class Flow extends ovid.Workflow {
     else if (verb === "poor") throw new NoFunds(5);
     else if (verb === "sleep") await this.sleep(Number(first));
     else if (verb === "receive") note(await this.receive(this.tell, { timeout: Number(first) }));
+    else if (verb === "fetch") this.#spoil(await this.call(Desk, "stock").stock("x"));
+    else if (verb === "collect") this.#spoil(await this.receive(this.hand, { timeout: +first }));
     else if (verb === "now") note(`at ${this.now}`);
     else if (verb === "unix_time") note(this.unixTime >= 0 ? "dated" : "");
     else if (verb === "random") this.send(Desk, "dice").serve(`${this.random.int(Number(first))}`);

@@ -71,6 +71,9 @@ class Desk(ovid.Entity):
             raise ovid.Refused("closed")
         return f"{label}!"
 
+    def stock(self, label: str) -> dict[str, Any]:
+        return {"items": [label]}
+
     @ovid.query
     def look(self) -> str:
         return "seen"
@@ -94,6 +97,9 @@ class Flow(ovid.Workflow, retention=600):
                         return self.restart(script)
                     case ["finally", *inner]:  # however the function ends; `defer` in Go
                         last.append(inner)
+                    case ["scribble", word]:  # changes the function's argument
+                        self.notes.append(word)
+                        action[1] += "!"
                     case _:
                         await self._perform(action, handles)
             return "done"
@@ -110,10 +116,19 @@ class Flow(ovid.Workflow, retention=600):
             self.notes.append(text)
         return f"told {text}"
 
+    @ovid.signal
+    def hand(self, text: str) -> dict[str, Any]:
+        return {"items": [text]}
+
     @ovid.query
     def peek(self, script: Script) -> str:
         """Ignores the script, and returns the notes."""
         return ",".join(self.notes)
+
+    def _spoil(self, value: dict[str, Any]) -> None:
+        """Changes a value that the function has awaited, which no later replay may see."""
+        self.notes.append(value["items"][0])
+        value["items"][0] += "!"
 
     async def _perform(self, action: list[str], handles: list[ovid.Handle[str]]) -> None:
         note = self.notes.append
@@ -163,6 +178,10 @@ class Flow(ovid.Workflow, retention=600):
                 await self.sleep(float(seconds))
             case ["receive", seconds]:
                 note(await self.receive(self.tell, timeout=float(seconds)))
+            case ["fetch"]:
+                self._spoil(await self.call(Desk.stock, "stock", "x"))
+            case ["collect", seconds]:
+                self._spoil(await self.receive(self.hand, timeout=float(seconds)))
             case ["now"]:
                 note(f"at {self.now:g}")
             case ["unix_time"]:
