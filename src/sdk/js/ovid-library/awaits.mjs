@@ -4,13 +4,13 @@
 // all that it can do by itself, so a second await or a foreign one shows in every replay alike.
 // V8's promise hooks tell which promises are the function's, and how it uses them.
 
+import { types } from "node:util";
 import { promiseHooks } from "node:v8";
 
-import { watch } from "./entity.mjs";
+import { observePromises, watch } from "./entity.mjs";
 import { fail, failure, GaveUp, isInstance, Refused } from "./errors.mjs";
 import { stackOf } from "./exemptions.mjs";
 import { noteHazard } from "./hazards.mjs";
-import { placeIn } from "./sources.mjs";
 import { placeOfError } from "./tracebacks.mjs";
 
 const AWAITS_MAX = 20_000; // A loop over handles that have ended adds no entry to the journal.
@@ -38,31 +38,34 @@ function enter(thread, promise) {
 function installHooks() {
   if (hasHooks) return;
   hasHooks = true;
+  observePromises((promise, parent) => {
+    if (!current) return;
+    promise[OWNER] = current;
+    current.notePromise(promise, parent);
+    newest = parent && promise;
+  });
   promiseHooks.createHook({
-    init(promise, parent) {
-      if (!current) return;
-      promise[OWNER] = current;
-      current.notePromise(promise, parent);
-      newest = parent && promise;
+    before(promise) {
+      promise[OWNER]?.noteJob();
+      enter(promise[OWNER], promise);
     },
-    before: (promise) => enter(promise[OWNER], promise),
     after: () => enter(undefined),
   });
 }
 
-/** Within a microtask, this resolves once there are no further ones. */
-const drained = () => new Promise((resolve) => nextTick(resolve));
-
-/** Captures the stack. Most of the cost of a stack is in its text, which is made on demand. */
-function siteHere() {
+/**
+ * Captures the stack from the caller of `method` on. Most of the cost of a stack is in its text,
+ * which is made on demand.
+ */
+function siteOf(method) {
   const site = {};
-  Error.captureStackTrace(site);
+  Error.captureStackTrace(site, method);
   return site;
 }
 
-function settled(action) {
+function endOf(wait) {
   try {
-    return { value: action() };
+    return { value: wait.read() };
   } catch (error) {
     return { error };
   }
@@ -83,10 +86,12 @@ export class Thread {
   #isTraced;
   #state = State.RUNNING; // Only markFailed and #end change it.
   #mistakes = 0;
+  #expectsOwnPromise = false; // The next promise is the function's own, which needs no site.
   #open = [];
   #unawaited = new Map(); // The site of each wait and promise that nothing has awaited.
   #unheard = new Set(); // The derived promises of new code that have no handler.
   #sites = []; // The first awaits of the microtasks since the latest answer.
+  #onDrained; // After an answer, what must run once the microtask queue has drained again.
 
   /** Earlier steps have begun `replayed` awaits. `isTraced` keeps the site of everything. */
   constructor(step, label, { replayed, isTraced }) {
@@ -116,13 +121,19 @@ export class Thread {
   }
 
   site() {
-    return this.#isTraced ? siteHere() : undefined;
+    return this.#isTraced ? siteOf(this.site) : undefined;
   }
 
   /** Returns a text such as " (trip.mjs:31)". */
   placeOf(site) {
     this.lacksPlace ||= !site;
-    return site ? placeIn(site.stack) : "";
+    return site ? stackOf(String(site.stack)).place : "";
+  }
+
+  /** Returns a text such as "the task charge (trip.mjs:31)". */
+  named({ wait, site }) {
+    // JSON.stringify starts over, on a slower path, at a string that V8 has only concatenated.
+    return [wait.describe(), this.placeOf(site)].join("");
   }
 
   /** Throws unless the code that runs now is this thread's. */
@@ -153,13 +164,22 @@ export class Thread {
     return wait;
   }
 
+  /** A tick that a microtask asks for runs once there are no further microtasks. */
+  noteJob() {
+    if (this.#onDrained) nextTick(this.#onDrained);
+    this.#onDrained = undefined;
+  }
+
   notePromise(promise, parent) {
     if (this.#state === State.ENDED) return;
-    if (!parent) return void this.#unawaited.set(promise, siteHere());
+    if (this.#expectsOwnPromise) return void (this.#expectsOwnPromise = false);
+    if (!parent) return void this.#unawaited.set(promise, siteOf(this.notePromise));
     this.#unawaited.delete(parent);
-    this.#unheard.delete(parent);
-    if (this.isLive) this.#unheard.add(promise);
-    if (!newest && (this.isLive || this.#isTraced)) this.#sites.push(siteHere());
+    if (this.isLive) {
+      this.#unheard.delete(parent);
+      this.#unheard.add(promise);
+    }
+    if (!newest && (this.isLive || this.#isTraced)) this.#sites.push(siteOf(this.notePromise));
   }
 
   /**
@@ -171,8 +191,8 @@ export class Thread {
     // `await` has just derived a promise, and that microtask resolves it. `return`, Promise.all
     // and the like resolve other promises.
     const derived = newest;
-    const site = !wait.isReady && this.isLive ? siteHere() : this.site();
-    const end = wait.isReady && settled(wait.read);
+    const site = !wait.isReady && this.isLive ? siteOf(this.thenOf) : this.site();
+    const end = wait.isReady && endOf(wait);
     return (resolve, reject) => {
       const isAwaited = derived !== undefined && derived === job;
       this.#unawaited.delete(wait);
@@ -184,12 +204,13 @@ export class Thread {
    * Returns a promise of the function's `value`, of its `refusal`, or of the `wait` at which it
    * stops and that await's `site`. A function that stops is never resumed, so it runs no `finally`.
    */
-  async run(body) {
+  async run(body, self, args) {
     installHooks();
-    await undefined; // `drained` needs a microtask.
+    await undefined; // A tick would otherwise precede the microtasks.
     let end;
+    this.#expectsOwnPromise = types.isAsyncFunction(body); // A Proxy may create others first.
     enter(this);
-    const promise = body();
+    const promise = body.apply(self, args);
     enter(undefined);
     this.#unawaited.delete(promise);
     promise.then(
@@ -197,18 +218,32 @@ export class Thread {
       (error) => (end = { error }),
     );
     try {
-      for (;;) {
-        await drained();
-        this.#check(end);
-        const open = this.#open.pop();
-        if (!open?.end) await this.#checkRejections();
-        if (end) return "error" in end ? { refusal: end.error } : end;
-        if (!open.end) return open;
-        this.#answer(open);
-      }
+      await this.#answerWhileReady(() => end);
+      this.#check(end);
+      const [open] = this.#open;
+      await this.#checkRejections();
+      if (end) return "error" in end ? { refusal: end.error } : end;
+      return open;
     } finally {
       this.#end();
     }
+  }
+
+  /** Resolves once the function cannot go on. It makes no promise for each await, which is slow. */
+  #answerWhileReady(hasEnded) {
+    return new Promise((resolve, reject) => {
+      const proceed = () => {
+        if (hasEnded() || !this.#open[0]?.end) return resolve();
+        try {
+          this.#check();
+          this.#answer(this.#open.pop());
+          this.#onDrained = proceed;
+        } catch (error) {
+          reject(error);
+        }
+      };
+      nextTick(proceed);
+    });
   }
 
   async #checkRejections() {
@@ -228,7 +263,7 @@ export class Thread {
     if (++this.passed > AWAITS_MAX) {
       this.#fail(`has awaited ${AWAITS_MAX} times in one step, at last${this.placeOf(site)}`);
     }
-    this.#sites.length = 0;
+    if (this.#sites.length > 0) this.#sites = [];
     wait.onRead?.();
     if ("error" in end) reject(end.error);
     else resolve(end.value);
@@ -238,15 +273,15 @@ export class Thread {
   #check(end) {
     if (this.#state === State.FAILED) throw this.step.mistake;
     if (this.step.hazard) throw this.step.hazard;
-    const named = ({ wait, site }) => `${wait.describe()}${this.placeOf(site)}`;
-    const [open, second] = this.#open;
-    if (second) {
-      this.#fail(`has two awaits at once, for ${named(open)} and ${named(second)}; ${ONE_AWAIT}`);
+    const open = this.#open[0];
+    if (this.#open.length > 1) {
+      const both = this.#open.slice(0, 2).map((each) => this.named(each));
+      this.#fail(`has two awaits at once, for ${both.join(" and ")}; ${ONE_AWAIT}`);
     }
     if (open && !open.isAwaited) {
       const hints =
         "write await before it, even after return, and use try in place of then and catch";
-      this.#fail(`uses ${named(open)} as a promise; ${hints}; to wait for several, ${COMBINE}`);
+      this.#fail(`uses ${this.named(open)} as a promise; ${hints}; to wait for several, ${COMBINE}`);
     }
     if (end && isInstance(end.error, GaveUp)) {
       const hint = "the work may have happened, so the function must handle ovid.GaveUp";
@@ -254,7 +289,7 @@ export class Thread {
     }
     if (end && "error" in end && !isInstance(end.error, Refused)) throw end.error;
     if (this.step.deferral || (!end && !open)) {
-      const site = this.#sites.findLast(({ stack }) => placeIn(stack));
+      const site = this.#sites.findLast((each) => this.placeOf(each));
       const deed = end || open ? "leaves work to a callback or a timer" : "has a foreign await";
       const hint = "a workflow can await only its own handles, sleep and receive, so use a task";
       const { place, advice = "" } =
@@ -270,7 +305,7 @@ export class Thread {
       this.#fail(`does not await ${what}${this.placeOf(site)}; write await before it`);
     }
     if (end && open) {
-      this.#fail(`has ended while a helper waits for ${named(open)}; ${ONE_AWAIT}`);
+      this.#fail(`has ended while a helper waits for ${this.named(open)}; ${ONE_AWAIT}`);
     }
   }
 

@@ -1,11 +1,13 @@
 // Compares the arguments of a task, a call or a send with the checksum in a journal.
 
+import { Cache } from "./cache.mjs";
 import { isObject, isRecord, unlessThrown } from "./errors.mjs";
 import { textOf } from "./journal.mjs";
-import { encode, withoutOmitted } from "./values.mjs";
+import { encode, encodeArguments } from "./values.mjs";
 
 const LARGE_LENGTH = 1024; // A bound on the JSON of one argument.
-const VERIFIED_ENTRIES_MAX = 32_768;
+const VERIFIED_BYTES_MAX = 16 * 2 ** 20; // The limit for each type of workflows.
+const VERIFIED_ENTRY_BYTES = 384; // A bound without the entry's name and arguments.
 const GUESSES_MAX = 256;
 
 const CRC_TABLE = Int32Array.from({ length: 256 }, (_, crc) => {
@@ -15,8 +17,10 @@ const CRC_TABLE = Int32Array.from({ length: 256 }, (_, crc) => {
 
 function crcOf(text) {
   let crc = -1;
-  const bytes = Buffer.from(text);
-  for (let at = 0; at < bytes.length; at++) crc = CRC_TABLE[(crc ^ bytes[at]) & 255] ^ (crc >>> 8);
+  const bytes = /[\x80-\uffff]/.test(text) ? Buffer.from(text).toString("latin1") : text;
+  for (let at = 0; at < bytes.length; at++) {
+    crc = CRC_TABLE[(crc ^ bytes.charCodeAt(at)) & 255] ^ (crc >>> 8);
+  }
   return ~crc >>> 0;
 }
 
@@ -27,7 +31,7 @@ function checksumOf(args) {
 
 export const copiedText = (value) => encode(value, "", { copies: true });
 const checksumOfFirst = (count, args) =>
-  checksumOf(copiedText(withoutOmitted(args.slice(0, count))));
+  checksumOf(encodeArguments(args.slice(0, count), "", { copies: true }));
 
 /** Returns how many arguments remain without the last ones that equal their defaults. */
 function countBeforeDefaults(parameters, args) {
@@ -102,29 +106,29 @@ const checksumOfSmall = (args, large) =>
   unlessThrown(() => checksumOf(copiedText(args.map((each, at) => (large[at] ? null : each)))));
 
 /**
- * Spares replays the encoding of the large arguments that an earlier replay has verified. An `id`
- * names an entry of a journal with its checksum. A full cache evicts an arbitrary entry, because
- * replays go round in cycles, in which the oldest is needed next.
+ * Spares replays the encoding of the large arguments that an earlier replay has verified. `key` is
+ * that of a workflow, and `position` that of an entry with a `name` and a `sum`.
  */
 export class VerifiedArguments {
-  #entries = new Map();
-  #slots = []; // The keys of #entries.
+  workflows = new Cache(VERIFIED_BYTES_MAX); // Each has `entries` by position, and their `bytes`.
 
   /** Returns whether the entry is verified, and its small arguments are still the same. */
-  has(id, args) {
-    const found = this.#entries.get(id);
-    return found !== undefined && checksumOfSmall(args, found.large) === found.smallSum;
+  has(key, position, { name, sum }, args) {
+    const found = this.workflows.get(key)?.entries.get(position);
+    const isSame = found !== undefined && found.sum === sum && found.name === name;
+    return isSame && checksumOfSmall(args, found.large) === found.smallSum;
   }
 
   /** `text` has the encoded arguments, which agree with the entry's checksum. */
-  add(id, args, text) {
-    if (text.length <= LARGE_LENGTH || this.#entries.has(id)) return;
+  add(key, position, { name, sum }, args, text) {
+    if (text.length <= LARGE_LENGTH) return;
     const large = args.map((each) => copiedText(each).length > LARGE_LENGTH);
     if (!large.includes(true)) return;
-    const { length } = this.#slots;
-    const slot = length < VERIFIED_ENTRIES_MAX ? length : crcOf(id) % length;
-    this.#entries.delete(this.#slots[slot]);
-    this.#slots[slot] = id;
-    this.#entries.set(id, { large, smallSum: checksumOfSmall(args, large) });
+    const known = this.workflows.get(key) ?? { entries: new Map(), bytes: VERIFIED_ENTRY_BYTES };
+    const bytes = VERIFIED_ENTRY_BYTES + 2 * name.length + 8 * args.length;
+    known.bytes += bytes - (known.entries.get(position)?.bytes ?? 0);
+    known.entries.set(position, { name, sum, large, smallSum: checksumOfSmall(args, large), bytes });
+    this.workflows.delete(key); // `set` would leave it if it has grown too large.
+    this.workflows.set(key, known, known.bytes);
   }
 }

@@ -1,6 +1,7 @@
 // Entities: their stored fields, their handlers, and the step in which a handler runs.
 
 import { createHook } from "node:async_hooks";
+import { promiseHooks } from "node:v8";
 
 import { parameterNamesOf } from "./constants.mjs";
 import {
@@ -30,6 +31,7 @@ import {
   decode,
   decodeFromClient,
   encode,
+  encodeArguments,
   encodeForClient,
   Encoder,
   inexactNumberIn,
@@ -49,26 +51,43 @@ const DEFERRALS = new Set([
 let running; // The Step whose handler runs now.
 /** Whether a logger has ever left work to the event loop. */
 export let hasAsyncLogger = false;
-const deferrals = createHook({
-  init(_, type) {
-    if (!running || (type === "PROMISE" && running.replay)) return;
-    running.hasTicks ||= type === "TickObject";
-    if (running.deferral) return;
-    if (!DEFERRALS.has(type) && !(type === "TickObject" && isOwnTick())) return;
-    const stack = currentStack().orCalledBy(running.replay?.declaration);
-    // A package's own timer, as for the expiry of a cache, counts as a use of the clock.
-    const isAcceptable = type === "Timeout" && stack.calledPackage;
-    if (stack.defersLogging) hasAsyncLogger = true;
-    else if (!isAcceptable || !stack.isAccepted("clock")) {
-      const advice = isAcceptable ? `; ${stack.advice("clock")}` : "";
-      running.deferral = { place: placeIn(stack.text), advice };
-    }
-  },
-});
+let hasHooks = false;
+let onPromise; // The listener of observePromises.
+
+function noteResource(type) {
+  if (!running || (type === "PROMISE" && running.replay)) return;
+  running.hasTicks ||= type === "TickObject";
+  if (running.deferral) return;
+  if (!DEFERRALS.has(type) && !(type === "TickObject" && isOwnTick())) return;
+  const stack = currentStack().orCalledBy(running.replay?.declaration);
+  // A package's own timer, as for the expiry of a cache, counts as a use of the clock.
+  const isAcceptable = type === "Timeout" && stack.calledPackage;
+  if (stack.defersLogging) hasAsyncLogger = true;
+  else if (!isAcceptable || !stack.isAccepted("clock")) {
+    const advice = isAcceptable ? `; ${stack.advice("clock")}` : "";
+    running.deferral = { place: placeIn(stack.text), advice };
+  }
+}
+
+/** Promises get a single hook of V8, because Node.js is slow to call several. */
+function installHooks() {
+  hasHooks = true;
+  const init = (_, type) => type !== "PROMISE" && noteResource(type);
+  createHook({ init, trackPromises: false }).enable();
+  promiseHooks.onInit((promise, parent) => {
+    noteResource("PROMISE");
+    onPromise?.(promise, parent);
+  });
+}
+
+/** Once a step has been watched, `listener` gets each new promise and its parent. */
+export function observePromises(listener) {
+  onPromise = listener;
+}
 
 /** Attributes what the running code defers to this step, or to none. */
 export function watch(step) {
-  if (step) deferrals.enable();
+  if (step && !hasHooks) installHooks();
   running = step;
 }
 
@@ -255,7 +274,7 @@ export class Entity {
       const method = ownMethod(this, action, body);
       start[action] = {
         method,
-        context: encode(withoutOmitted(context), `the context of ${method.label}`),
+        context: encodeArguments(context, `the context of ${method.label}`),
       };
       return started;
     };
@@ -311,7 +330,7 @@ export class Method {
 
   /** `options` are those of an Encoder. */
   encodeArguments(args, options) {
-    const text = encode(withoutOmitted(args), `${this.label}: arguments`, options);
+    const text = encodeArguments(args, `${this.label}: arguments`, options);
     if (this.parameters) this.decodeArguments(text);
     return text;
   }

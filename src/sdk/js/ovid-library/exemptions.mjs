@@ -4,8 +4,9 @@ import { readFileSync } from "node:fs";
 import { basename } from "node:path";
 import { fileURLToPath } from "node:url";
 
+import { Cache } from "./cache.mjs";
 import { stackTrace, unlessThrown } from "./errors.mjs";
-import { isLibraryFile, originalOf } from "./sources.mjs";
+import { isLibraryFile, originalOf, placeIn } from "./sources.mjs";
 import { isLoggingName, isOnlyLogged, Script } from "./taint.mjs";
 
 const FRAME = /^ +at (?:async )?(?:(.*?) \()?((?:file:|node:|\/).*):(\d+):(\d+)\)?$/gm;
@@ -14,15 +15,16 @@ const LOGGING_PACKAGE =
 const LOGGER_CALL = /(\blog|Log)(ger)?\b.*\.(log|trace|debug|info|warn|error|fatal)$/;
 const COMMENT = /\/\/\s*ovid:\s*(.*?)\s*(?: -- .*|\/\/.*)?$/;
 const ACCEPTANCE = /^accept (clock|random)(?: in (\S+))?$/;
-const CACHED_MAX = 1000;
+const CACHED_BYTES_MAX = 16 * 2 ** 20;
+const CHARACTER_BYTES = 32; // A bound on what a Stack has for each character of its text.
 
-/** Remembers the results of a function of one string. */
+/** Remembers the results of a function of a stack, or of the path of one of the program's files. */
 function cached(compute) {
-  const results = new Map();
+  const results = new Cache(CACHED_BYTES_MAX);
   return (key) => {
-    if (results.size > CACHED_MAX) results.clear();
-    if (!results.has(key)) results.set(key, compute(key));
-    return results.get(key);
+    let result = results.get(key);
+    if (!result) results.set(key, (result = compute(key)), CHARACTER_BYTES * key.length);
+    return result;
   };
 }
 
@@ -67,6 +69,7 @@ class Stack {
   #own;
   #called; // The frames that the innermost one of the author has called.
   #isOnlyLogged;
+  #place;
 
   constructor(text) {
     this.text = text;
@@ -82,6 +85,11 @@ class Stack {
     );
     this.#own = this.#frames.filter(({ isOwn }) => isOwn);
     this.#called = until(this.#frames, ({ isOwn }) => isOwn);
+  }
+
+  /** The innermost line of the application, such as " (shop.mjs:17)". */
+  get place() {
+    return (this.#place ??= placeIn(this.text));
   }
 
   get calledPackage() {

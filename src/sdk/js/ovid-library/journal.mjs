@@ -33,20 +33,66 @@ const SMALL_OUTCOME_BYTES = 1000;
 const CUT_REASON_LENGTH = 150;
 const LABEL_LENGTH_MAX = 200;
 const HANDLE_KINDS = ["task", "call", "child"];
+const EFFECT_KINDS = ["send", "cancel"]; // These never get an outcome.
 const WAIT_KINDS = ["sleep", "receive", "first"];
+const { hasOwnProperty } = Object.prototype; // V8 optimizes it within for-in, unlike Object.hasOwn.
+
+/** The prefix of a journal of which no entry is known to be settled; see settled.mjs. */
+export const NO_PREFIX = { entries: [], text: "", bytes: 0 };
+
+/** Returns whether nothing can change an entry any more. */
+export const isSettled = (entry) => Boolean(entry?.outcome) || EFFECT_KINDS.includes(entry?.kind);
+
+/** Stands in an array for items whose text is known. */
+class Written {
+  constructor(text) {
+    this.text = text;
+  }
+}
 
 /** Turns parsed JSON back into text with sorted keys. `isUnordered` also sorts maps and sets. */
-export function textOf(value, isUnordered = false) {
-  if (!isObject(value)) return Object.is(value, -0) ? "-0.0" : JSON.stringify(value);
-  if (Array.isArray(value)) return `[${value.map((item) => textOf(item, isUnordered)).join()}]`;
+export const textOf = (value, isUnordered = false) =>
+  specialTextOf(value, isUnordered) ?? JSON.stringify(value);
+
+/**
+ * Returns undefined if the text is that of JSON.stringify, which is several times faster. That holds
+ * for nearly all of a journal that this library has written.
+ */
+function specialTextOf(value, isUnordered) {
+  if (!isObject(value)) return Object.is(value, -0) ? "-0.0" : undefined;
+  if (Array.isArray(value)) return specialTextOfArray(value, isUnordered);
   const items = isUnordered && Object.is(value.$ovid, -0) && (value.$map ?? value.$set);
   if (items) return `[${items.map((item) => textOf(item, true)).sort()}]`;
+  let texts;
+  let previous = "";
+  for (const key in value) {
+    if (!hasOwnProperty.call(value, key)) continue;
+    const text = specialTextOf(value[key], isUnordered);
+    if (text !== undefined || key < previous) (texts ??= new Map()).set(key, text);
+    previous = key;
+  }
+  if (!texts) return undefined;
   let members = "";
   for (const key of Object.keys(value).sort()) {
-    if (value[key] === undefined) continue;
-    members += `${members && ","}${JSON.stringify(key)}:${textOf(value[key], isUnordered)}`;
+    const text = texts.get(key) ?? JSON.stringify(value[key]);
+    if (text !== undefined) members += `${members && ","}${JSON.stringify(key)}:${text}`;
   }
   return `{${members}}`;
+}
+
+function specialTextOfArray(items, isUnordered) {
+  let written = "";
+  let count = 0; // The number of the items in `written`.
+  const plainUntil = (end) => JSON.stringify(items.slice(count, end)).slice(1, -1);
+  for (let at = 0; at < items.length; at++) {
+    const item = items[at];
+    const text = item instanceof Written ? item.text : specialTextOf(item, isUnordered);
+    if (text === undefined) continue;
+    written += `${written && ","}${count < at ? `${plainUntil(at)},` : ""}${text}`;
+    count = at + 1;
+  }
+  if (count === 0) return undefined;
+  return `[${written}${count < items.length ? `,${plainUntil(items.length)}` : ""}]`;
 }
 
 const storable = (text, length) => shortened(text, length).replace(/\p{Cs}/gu, "\ufffd");
@@ -107,9 +153,10 @@ function checkQueue(signals) {
 
 export class Journal {
   mayGoOn = false; // An event may have ended the open await, so the step needs a replay.
+  #prefix; // The first `entries`, and their `text`.
 
   /** `record` is absent for a workflow that does not exist. `pending` is the request's. */
-  constructor(record = { format: FORMAT }, pending = []) {
+  constructor(record = { format: FORMAT }, pending = [], prefix = NO_PREFIX) {
     if (record.format !== FORMAT) {
       const hint = "renew the library with `ovid new --update`";
       fail(`the journal has format ${record.format}, but this library reads ${FORMAT}; ${hint}`);
@@ -125,6 +172,7 @@ export class Journal {
     this.isCancelled = record.cancelled ?? false;
     this.end = record.end;
     this.pending = pending;
+    this.#prefix = prefix;
   }
 
   get isOpen() {
@@ -138,13 +186,15 @@ export class Journal {
   /** Returns the record as JSON. */
   encode() {
     if (this.end) return textOf({ format: FORMAT, end: this.end });
+    const { entries, text } = this.#prefix;
+    const journal = text ? [new Written(text), ...this.entries.slice(entries.length)] : this.entries;
     return textOf({
       format: FORMAT,
       arguments: this.arguments,
       version: this.version,
       fields: this.fields && Object.keys(this.fields).length > 0 ? this.fields : undefined,
       parent: this.parent,
-      journal: unlessEmpty(this.entries),
+      journal: unlessEmpty(journal),
       awaits: this.awaits || undefined,
       gather: unlessEmpty(this.gather),
       signals: unlessEmpty(this.signals),
@@ -160,6 +210,7 @@ export class Journal {
   /** Begins the first run, or with `fields` a later one. */
   begin(args, version, fields = undefined) {
     Object.assign(this, { arguments: args, version, fields, entries: [], awaits: 0 });
+    this.#prefix = NO_PREFIX;
     this.pending = this.pending.filter((each) => each.startsWith("@")); // Positions begin anew.
     this.mayGoOn = true;
   }

@@ -18,7 +18,7 @@ import {
 import { reportHazard } from "./hazards.mjs";
 import { contextOf, outcomeOfRefusal, resultOf, textOf } from "./journal.mjs";
 import { placeIn } from "./sources.mjs";
-import { runOf, Task } from "./task.mjs";
+import { encodeTaskArguments, Task } from "./task.mjs";
 import { decode } from "./values.mjs";
 
 const LISTED_MAX = 4;
@@ -29,6 +29,8 @@ const HINTS_OF_FIRST = {
   sleep: "use { timeout } in place of a sleep",
   receive: "pass the signal itself, as in this.first(this.approve, { timeout: 60 })",
 };
+
+const TASK_CALLEE = { encode: encodeTaskArguments };
 
 const placeHere = () => placeIn(stackTrace());
 
@@ -82,6 +84,10 @@ class Handle extends Awaitable {
     this.#replay = replay;
   }
 
+  static isOf(replay, value) {
+    return isObject(value) && #replay in value && value.#replay === replay;
+  }
+
   succeeded() {
     return this.#replay.succeeded(this);
   }
@@ -92,6 +98,37 @@ class Handle extends Awaitable {
 
   cancel() {
     this.#replay.cancel(this);
+  }
+}
+
+/** The wait of a Handle. Only that of a task has a `task`. */
+class HandleWait {
+  isRead = false;
+
+  constructor(replay, { entry, position, isNew }, text, task = undefined) {
+    this.replay = replay;
+    this.entry = entry;
+    this.position = position;
+    this.isNew = isNew;
+    this.text = text;
+    this.task = task;
+    this.site = replay.thread.site();
+    this.isReady = entry.outcome !== undefined;
+  }
+
+  describe() {
+    return this.text;
+  }
+
+  /** The handle may have won the first after `racedAt` awaits. */
+  read(racedAt = this.replay.thread.passed - 1) {
+    const { outcome } = this.entry;
+    if (outcome.timed_out) this.replay.noteTimedOut(this.position, racedAt);
+    return resultOf(outcome, this.text);
+  }
+
+  onRead() {
+    this.isRead = true;
   }
 }
 
@@ -110,10 +147,10 @@ export class Replay {
   #step;
   #journal;
   #position = 0;
-  #handles = new Map(); // The wait of each Handle.
+  #handles = []; // The wait of each Handle.
   #restart; // The encoded `args` and the `site` of a call of restart.
   #latestFirst; // Its `entry` and `timeout`, and the `awaits` that preceded it.
-  #spins = new Map(); // A count for each position; see #resultOf.
+  #spins = new Map(); // A count for each position; see noteTimedOut.
 
   constructor(type, step, { isTraced }) {
     this.#type = type;
@@ -127,15 +164,15 @@ export class Replay {
    * Returns a promise of the `outcome` of the workflow, of the `args` of its restart, or of
    * nothing if it waits.
    */
-  async perform(body) {
+  async perform(workflow, args) {
     const { thread } = this;
-    const { label } = this.#type.start;
-    const { value, refusal, wait, site } = await thread.run(body);
+    const { label, body } = this.#type.start;
+    const { value, refusal, wait, site } = await thread.run(body, workflow, args);
     if (this.#restart && value !== RESTART) {
       const place = thread.placeOf(this.#restart.site);
       fail(`${label} goes on after restart${place}; ${RETURN_RESTART}`, Error);
     }
-    const awaited = () => `${wait.describe()}${thread.placeOf(site)}`;
+    const awaited = () => thread.named({ wait, site });
     if (this.#position < this.#journal.entries.length) {
       const deed = wait ? `waits for ${awaited()} before it` : "ends before it";
       this.#journal.disagree(this.#position, deed);
@@ -146,11 +183,12 @@ export class Replay {
       if (this.#hasLevel) this.#journal.gather = wait.gather ?? [];
       return {};
     }
-    for (const { isRead, describe, site } of this.#handles.values()) {
-      if (isRead) continue;
+    const unread = this.#handles.find(({ isRead }) => !isRead);
+    if (unread) {
+      const what = thread.named({ wait: unread, site: unread.site });
       const end = refusal ? `ends with ${refusal.name}` : this.#restart ? "restarts" : "ends";
       const hint = "await the handle or its succeeded(), or call its cancel()";
-      fail(`${label} ${end} but has not read ${describe()}${thread.placeOf(site)}; ${hint}`, Error);
+      fail(`${label} ${end} but has not read ${what}; ${hint}`, Error);
     }
     if (this.#restart) return { args: this.#restart.args };
     if (refusal) return { outcome: outcomeOfRefusal(refusal, this.#hasLevel) };
@@ -191,15 +229,15 @@ export class Replay {
         fail(`run expects the result of ovid.task, not ${show(task)}${copyAdvice(task, Task)}`);
       }
       const { names, tasks } = this.#step;
-      const callee = { encode: (values) => runOf(task, values).args };
       const label = names.nameOf(task);
-      const wanted = { kind: "task", name: names.storedNameOf(task) };
-      const { entry, position, isNew, encoded } = this.#passWith(wanted, callee, args);
+      const wanted = { kind: "task", name: names.storedNameOf(task), sum: undefined };
+      const passed = this.#passWith(wanted, TASK_CALLEE, args);
+      const { position, isNew, encoded } = passed;
       if (isNew) {
         const next = { method: this.#type.reply, context: contextOf(position, label) };
         tasks.push({ task, args: encoded, position, onResult: next, onRefusal: next });
       }
-      return { entry, position, task, isNew, text: `the task ${label}` };
+      return new HandleWait(this, passed, `the task ${label}`, task);
     });
   }
 
@@ -243,7 +281,13 @@ export class Replay {
     return this.#awaitable(() => {
       const [wait] = this.#waitsOf("succeeded", [handle]);
       const { outcome } = wait.entry;
-      return { ...wait, read: () => ("gave_up" in outcome ? wait.read() : "result" in outcome) };
+      return {
+        entry: wait.entry,
+        isReady: wait.isReady,
+        describe: () => wait.describe(),
+        read: () => ("gave_up" in outcome ? wait.read() : "result" in outcome),
+        onRead: () => wait.onRead(),
+      };
     });
   }
 
@@ -291,7 +335,7 @@ export class Replay {
       const [wait] = this.#waitsOf("within", [handle]);
       const race = this.#race([wait], timeout ?? fail("within needs seconds or a Date"));
       if (race.entry.outcome?.result === undefined) return race;
-      return { ...race, read: () => this.#resultOf(wait, this.thread.passed), onRead: wait.onRead };
+      return { ...race, read: () => wait.read(this.thread.passed), onRead: () => wait.onRead() };
     });
   }
 
@@ -362,18 +406,19 @@ export class Replay {
   #passWith(wanted, callee, args) {
     const { key, isTested, isDryRun } = this.#step;
     const { start, verified } = this.#type;
-    const sum = this.#journal.entries[this.#position]?.sum;
+    const position = this.#position;
+    const sum = (wanted.sum = this.#journal.entries[position]?.sum);
     const maySkip = sum !== undefined && !isTested && !isDryRun;
-    const id = `${this.#position} ${sum} ${wanted.name} ${key}`;
-    if (maySkip && verified.has(id, args)) return this.#pass({ ...wanted, sum });
+    if (maySkip && verified.has(key, position, wanted, args)) return this.#pass(wanted);
     const encoded = callee.encode(args);
-    const passed = this.#pass({ ...wanted, sum: checksumOfCall(callee, args, encoded) }, () => {
+    wanted.sum = checksumOfCall(callee, args, encoded);
+    const { entry, isNew } = this.#pass(wanted, () => {
       const text = textOf(this.#journal.arguments);
       const added = addedMembers(decode(text), start.decodeArguments(text));
       return hadChecksum(callee, args, sum, added);
     });
-    if (maySkip) verified.add(id, args, encoded);
-    return { ...passed, encoded };
+    if (maySkip) verified.add(key, position, entry, args, encoded);
+    return { entry, position, isNew, encoded };
   }
 
   #message(kind, method, key, given) {
@@ -384,50 +429,38 @@ export class Replay {
       kind,
       name: `${names.storedNameOf(Class)}.${method.storedName}`,
       key: checkKey(key),
+      sum: undefined,
     };
-    const { entry, position, isNew, encoded: args } = this.#passWith(wanted, callee, given);
+    const passed = this.#passWith(wanted, callee, given);
+    const { position, isNew, encoded: args } = passed;
     const text = `${names.nameOf(Class)}/${key}/${method.name}`;
     const context = isNew && kind !== "send" ? contextOf(position, text) : undefined;
     if (isNew) sends.push({ method, key, args, context });
-    return { entry, position, text };
+    return new HandleWait(this, passed, text);
   }
 
-  /** `begin` passes the handle's entry. */
+  /** `begin` passes the handle's entry, and returns its wait. */
   #handle(begin) {
-    const started = this.thread.guarded(begin);
-    if (!started) return new Handle(this, NEVER);
-    const { entry, text } = started;
-    const wait = {
-      ...started,
-      site: this.thread.site(),
-      isRead: false,
-      isReady: entry.outcome !== undefined,
-      describe: () => text,
-      read: () => this.#resultOf(started, this.thread.passed - 1),
-      onRead: () => (wait.isRead = true),
-    };
-    const handle = new Handle(this, wait);
-    this.#handles.set(handle, wait);
-    return handle;
+    const wait = this.thread.guarded(begin);
+    if (wait) this.#handles.push(wait);
+    return new Handle(this, wait ?? NEVER);
   }
 
   /**
-   * Reads a handle that has ended, and which may have won the first after so many awaits. A *spin*
-   * is a wait with a timeout that gives the handle's TimedOut in place of its own.
+   * The code reads a handle that has ended with TimedOut, and which may have won the first after so
+   * many awaits. A *spin* is a wait with a timeout that gives that error in place of its own.
    */
-  #resultOf({ entry: { outcome }, position, text }, racedAt) {
+  noteTimedOut(position, racedAt) {
     const { entry, timeout, awaits } = this.#latestFirst ?? {};
     const hasWon = awaits === racedAt && entry.outcome?.result === position;
-    if (outcome.timed_out && timeout !== undefined && hasWon) {
-      this.#spins.set(position, (this.#spins.get(position) ?? 0) + 1);
-      if (this.#spins.get(position) > SPINS_MAX && this.thread.passed + 1 >= this.#journal.awaits) {
-        reportHazard(
-          "kept waiting for a handle that has itself ended with TimedOut",
-          "that is not the timeout of within or first, so wait again only if error.isOwn",
-        );
-      }
+    if (timeout === undefined || !hasWon) return;
+    this.#spins.set(position, (this.#spins.get(position) ?? 0) + 1);
+    if (this.#spins.get(position) > SPINS_MAX && this.thread.passed + 1 >= this.#journal.awaits) {
+      reportHazard(
+        "kept waiting for a handle that has itself ended with TimedOut",
+        "that is not the timeout of within or first, so wait again only if error.isOwn",
+      );
     }
-    return resultOf(outcome, text);
   }
 
   #awaitable(waitOf) {
@@ -449,7 +482,7 @@ export class Replay {
       const given = wait ? `the wait for ${wait.describe()}` : show(value);
       fail(`${action} expects handles of run or call, not ${given}${placeHere()}; ${hint}`);
     };
-    return handles.map((handle) => this.#handles.get(handle) ?? refuse(handle));
+    return handles.map((each) => (Handle.isOf(this, each) ? Awaitable.waitOf(each) : refuse(each)));
   }
 
   #race(waits, timeout) {

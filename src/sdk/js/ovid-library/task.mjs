@@ -4,7 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { inspect } from "node:util";
 
 import { checkDelay, fail, isDelay, rejectOptions, show } from "./errors.mjs";
-import { attemptArguments, decodeOrdinary, encode, withoutOmitted } from "./values.mjs";
+import { attemptArguments, decodeOrdinary, encodeArguments } from "./values.mjs";
 
 const TIMER_MS_MAX = 2 ** 31 - 1; // Node.js fires a longer timer at once.
 const LEVELS = ["debug", "info", "warning", "error"];
@@ -42,10 +42,9 @@ export class Task {
 
 export const task = (definition) => new Task(definition);
 
-export const runOf = (task, args) => ({
-  task,
-  args: encode(withoutOmitted(args), "the task's arguments", { isCompared: true }),
-});
+export const encodeTaskArguments = (args) =>
+  encodeArguments(args, "the task's arguments", { isCompared: true });
+export const runOf = (task, args) => ({ task, args: encodeTaskArguments(args) });
 /** Only the tasks of a workflow have a `position`, which then identifies them. */
 export const withoutRun = (runs, { task, args, position }) =>
   runs.filter((each) =>

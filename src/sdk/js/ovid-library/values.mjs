@@ -32,7 +32,7 @@ function quote(text, path) {
 
 /** Writes JSON with sorted keys. Whatever would come back changed is an error with its path. */
 export class Encoder {
-  #paths = new Map(); // The path of each object that must not occur again.
+  #paths; // The path of each object that must not occur again.
   #options;
 
   /**
@@ -52,12 +52,25 @@ export class Encoder {
     if (typeof value === "boolean" || value === null || Number.isFinite(value)) return `${value}`;
     if (value === undefined) return this.absent(path);
     if (!isObject(value)) refuse(path, `is ${show(value)}`);
+    this.#paths ??= new Map();
     if (this.#paths.has(value)) this.#refuseSecond(this.#paths.get(value), path);
     this.#paths.set(value, path);
     const text = this.#object(value, path);
     const isFixed = Object.isFrozen(value) && (Array.isArray(value) || isRecord(value));
     if (this.#options.copies || isFixed || value instanceof Date) this.#paths.delete(value);
     return text;
+  }
+
+  /** Writes the items of an array, and ignores its other properties. */
+  items(array, path) {
+    this.#options.count?.(array.length);
+    let text = "";
+    for (let at = 0; at < array.length; at++) {
+      const item = array[at];
+      if (item === undefined && !(at in array)) refuse(`${path}[${at}]`, "is a hole");
+      text += `${text && ","}${this.encode(item, `${path}[${at}]`)}`;
+    }
+    return `[${text}]`;
   }
 
   absent() {
@@ -96,7 +109,7 @@ export class Encoder {
       }
       fail(`${path} is a Table, which can only be the default of an entity's field`, Unstorable);
     }
-    const text = isArray ? this.#items(value, path) : this.#builtIn(value, path);
+    const text = isArray ? this.items(value, path) : this.#builtIn(value, path);
     let all = Reflect.ownKeys(value);
     if (isDate) all = all.filter((key) => key !== "constructor");
     if (all.length > (isArray ? value.length + 1 : 0)) {
@@ -107,18 +120,9 @@ export class Encoder {
 
   #builtIn(value, path) {
     if (value instanceof Map) return this.map(value, path);
-    if (value instanceof Set) return this.set(this.#items([...value], path));
+    if (value instanceof Set) return this.set(this.items([...value], path));
     if (Number.isNaN(value.getTime())) refuse(path, "is an invalid Date");
     return this.date(value.toISOString(), path);
-  }
-
-  #items(array, path) {
-    this.#options.count?.(array.length);
-    const items = Array.from(array, (item, at) => {
-      if (item === undefined && !(at in array)) refuse(`${path}[${at}]`, "is a hole");
-      return this.encode(item, `${path}[${at}]`);
-    });
-    return `[${items.join()}]`;
   }
 
   #record(record, path) {
@@ -194,6 +198,9 @@ export const encodeFromClient = (value, path) => new ArgumentEncoder().encode(va
 /** An omitted argument equals one that is undefined, so both must give the same text. */
 export const withoutOmitted = (args) =>
   args.slice(0, args.findLastIndex((arg) => arg !== undefined) + 1);
+
+export const encodeArguments = (args, path, options) =>
+  new Encoder(options).items(withoutOmitted(args), path);
 
 /**
  * Encodes the result of a task or a call. It stops at the limit, before the memory is full. A shared

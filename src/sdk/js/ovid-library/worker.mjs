@@ -39,7 +39,9 @@ function replyLine({ id }, reply) {
   reply.id = id;
   // A lone surrogate, as in a text that was cut short, would make the line malformed.
   const repair = (text) =>
-    text.replace(/(\\\\)|\\ud[89a-f]../g, (_, backslash) => backslash ?? "\ufffd");
+    /\\ud[89a-f]/.test(text)
+      ? text.replace(/(\\\\)|\\ud[89a-f]../g, (_, backslash) => backslash ?? "\ufffd")
+      : text;
   // The text may also exceed the longest string that Node.js can hold.
   const text = unlessThrown(() => JSON.stringify(reply));
   const line = text?.length < LINE_BYTES_MAX && Buffer.from(`${repair(text)}\n`);

@@ -25,8 +25,9 @@ import { installGuards } from "./hazards.mjs";
 import { abridged, ENTRIES_MAX, Journal, RECORD_NAME, textOf } from "./journal.mjs";
 import { Replay } from "./replay.mjs";
 import { boolean, json, publicMethod, query } from "./schema.mjs";
+import { parseState, prefixes } from "./settled.mjs";
 import { Table } from "./table.mjs";
-import { decode, decodeParsed, encode, withoutOmitted } from "./values.mjs";
+import { decode, decodeParsed, encode, encodeArguments } from "./values.mjs";
 
 const RETENTION_SECONDS = 24 * 3600;
 const EARLY_SIGNAL_SECONDS = 3600;
@@ -219,7 +220,7 @@ class Start extends Event {
   /** The record has the arguments with their defaults, and each replay applies their transforms. */
   recorded(args) {
     const full = this.parameters?.map((each, at) => each.withDefaults(args[at])) ?? args;
-    return JSON.parse(encode(withoutOmitted(full), `${this.label}: arguments`));
+    return JSON.parse(encodeArguments(full, `${this.label}: arguments`));
   }
 
   record(step, args) {
@@ -357,8 +358,9 @@ class WorkflowType extends EntityType {
 
   /** Returns the workflow with the fields of its latest await, and gives the step its journal. */
   decode(step, stored) {
-    const { [RECORD_NAME]: record, ...fields } = JSON.parse(stored.state ?? "{}");
-    const journal = (step.journal = new Journal(record, step.pending));
+    const { parsed, prefix } = parseState(this.#idOf(step), stored.state ?? "{}");
+    const { [RECORD_NAME]: record, ...fields } = parsed;
+    const journal = (step.journal = new Journal(record, step.pending, prefix));
     if (stored.oldVersion && journal.fields) {
       const upgraded = super.decode(new Step(step.key), stored, decodeParsed(journal.fields));
       journal.fields = JSON.parse(this.encode(upgraded));
@@ -401,6 +403,10 @@ class WorkflowType extends EntityType {
     }
   }
 
+  #idOf({ key }) {
+    return `${this.Class.name}/${key}`;
+  }
+
   cancelChildAt(step, position) {
     const { name, key } = step.journal.entries[position];
     const args = JSON.stringify([step.names.storedNameOf(this.Class), step.key, position]);
@@ -437,8 +443,9 @@ class WorkflowType extends EntityType {
     const replay = new Replay(this, step, { isTraced });
     Object.assign(step, { replay, isOpen: true, hasReplayed: true });
     try {
-      const end = await replay.perform(() => this.start.body.apply(workflow, args));
-      return { ...end, fields: this.encode(workflow) };
+      const end = await replay.perform(workflow, args);
+      end.fields = this.encode(workflow);
+      return end;
     } catch (error) {
       // Keeping the lines of all handles would slow every replay, so a failed one is repeated.
       if (isTraced || !replay.thread.lacksPlace) throw error;
@@ -465,6 +472,7 @@ class WorkflowType extends EntityType {
     dropSignals(step, "has ended");
     step.finalRecord = step.journal.encode();
     step.journal.finish(outcome);
+    prefixes.delete(this.#idOf(step));
     step.awaited = "";
     this.forgetIn(step, this.retention);
   }

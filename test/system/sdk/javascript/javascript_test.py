@@ -19,7 +19,8 @@ def project(tmp_path):
     return tmp_path / "bank"
 
 
-@pytest.mark.parametrize("subject", ["library", "outside", "tables", "values", "workflows"])
+@pytest.mark.parametrize("subject", ["caches", "library", "outside", "tables", "values",
+                                     "workflows"])
 def test_the_unit_tests_of_the_library(subject):
     run(ROOT, "node", f"test/system/sdk/javascript/{subject}.test.mjs")
 

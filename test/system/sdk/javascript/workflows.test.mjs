@@ -12,7 +12,6 @@ import { runInNewContext } from "node:vm";
 
 import * as trips from "../../../../examples/trip/js/trip.mjs";
 import * as ovid from "../../../../src/sdk/js/ovid.mjs";
-import { VerifiedArguments } from "../../../../src/sdk/js/ovid-library/checksums.mjs";
 import { start } from "./worker.mjs";
 
 const FILE = fileURLToPath(import.meta.url);
@@ -156,6 +155,17 @@ test("helpers, generators and promises that need no I/O are fine", async () => {
   for (const cents of [1, 2, 3, 4]) await flow.finish(charge, cents);
   assert.deepEqual(flow.state.notes, [1, 2, 3, 4, 5, "no", []]);
   assert.equal(await flow.call.result(), null);
+});
+
+test("a promise that a decorator leaves before the function begins is a mistake", async () => {
+  class Flow extends ovid.Workflow {
+    async go() {}
+  }
+  const apply = (...call) => (new Promise(() => {}), Reflect.apply(...call));
+  Flow.prototype.go = new Proxy(Flow.prototype.go, { apply });
+  await assert.rejects(new ovid.Sandbox(Flow, "k").call.go(), ({ message }) => {
+    return /does not await/.test(message) && /const apply/.test(lineIn(message));
+  });
 });
 
 test("a loop that catches everything fails, and does not hang", async () => {
@@ -453,13 +463,6 @@ test("a worker skips only the large arguments that it has verified", async (t) =
   for (const more of [{ entity_key: "j" }, { in_test: true }, { type: "decode" }]) {
     assert.match(await errorAfter("large", more), /other arguments/);
   }
-});
-
-test("the cache of verified arguments is bounded", () => {
-  const [verified, text] = [new VerifiedArguments(), "x".repeat(1100)];
-  const ids = Array.from({ length: 32_800 }, (_, at) => `${at}`);
-  for (const id of ids) verified.add(id, [text], text);
-  assert.equal(ids.filter((id) => verified.has(id, [text])).length, 32_768);
 });
 
 test("an object in a schema may gain a property with a default", async (t) => {
