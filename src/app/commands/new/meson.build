@@ -120,6 +120,7 @@ foreach name : [
 endforeach
 foreach name : [
   'go/ovid/app.go',
+  'go/ovid/cache.go',
   'go/ovid/check.go',
   'go/ovid/checksum.go',
   'go/ovid/client.go',
@@ -142,6 +143,8 @@ foreach name : [
   'go/ovid/hazards.go',
   'go/ovid/hooks.go',
   'go/ovid/journal.go',
+  'go/ovid/journal_cache.go',
+  'go/ovid/json_text.go',
   'go/ovid/lease.go',
   'go/ovid/outside.go',
   'go/ovid/replay.go',

@@ -98,8 +98,8 @@ func (r Refused) Error() string { return string(r) }
 // ErrNotYet means that a query has no result yet. A client can wait for one.
 var ErrNotYet = newError("ErrNotYet", "not yet")
 
-// A program is a validated App. Apart from random, strayUse and reports, it never changes after
-// hello, so tasks can share it.
+// A program is a validated App. Apart from random, strayUse, reports and the caches, it never
+// changes after hello, so tasks can share it.
 type program struct {
 	App
 	codecs   codecs
@@ -113,6 +113,8 @@ type program struct {
 
 	strayUse atomic.Pointer[string] // the first report of a use after the end of a lease
 	reports  reports
+	journals cache[workflowID, []*entry] // the entries of open workflows that cannot change
+	verified verifiedEntries
 
 	describedTypes, describedTasks []object
 }
@@ -124,7 +126,6 @@ type entityType struct {
 	tables   []field
 	handlers map[string]*handler // by stored name
 	function *handler            // starts a workflow, and is nil for any other type
-	verified verifiedEntries     // has a lock of its own, because replays change it
 }
 
 type handler struct {

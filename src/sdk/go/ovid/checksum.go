@@ -3,16 +3,14 @@ package ovid
 // This file compares the arguments of a task, a call or a send with the checksum in a journal.
 
 import (
-	"fmt"
 	"hash/crc32"
 	"reflect"
 	"strings"
-	"sync"
 )
 
 const (
 	largeArgumentBytes = 1024
-	verifiedEntriesMax = 32_768
+	fieldBytes         = 160 // bounds the size of a field
 	guessesMax         = 256
 )
 
@@ -20,19 +18,23 @@ const (
 type fieldFilter func(f *field, v reflect.Value) bool
 
 // checkedText leaves out the fields that have their zero values, so that a struct may gain a field.
-// It keeps those that are structs or arrays. The filter may be nil.
-func checkedText(parameters []field, args any, omits fieldFilter) string {
-	sparse := encoder{sparse: true, omits: omits}
-	return sparse.arguments(parameters, reflect.ValueOf(args))
+// It keeps those that are structs or arrays. The filter may be nil. The text is valid until the
+// next use of the encoder.
+func (e *encoder) checkedText(parameters []field, args any, omits fieldFilter) []byte {
+	e.Reset()
+	e.sparse, e.omits = true, omits
+	e.writeArguments(parameters, reflect.ValueOf(args))
+	return e.Bytes()
 }
 
-func checksumOf(text string) uint32 { return crc32.ChecksumIEEE([]byte(text)) }
+func checksumOf(text []byte) uint32 { return crc32.ChecksumIEEE(text) }
 
 // hadChecksum returns whether the arguments had this checksum before their types gained fields that
 // are zero structs or arrays. It tries the smallest sets of such fields first.
 func hadChecksum(parameters []field, args any, sum uint32) bool {
 	numbers := map[*field]int{} // They begin at 1.
-	checkedText(parameters, args, func(f *field, v reflect.Value) bool {
+	var e encoder
+	e.checkedText(parameters, args, func(f *field, v reflect.Value) bool {
 		if numbers[f] == 0 && isZero(v) {
 			numbers[f] = len(numbers) + 1
 		}
@@ -45,7 +47,7 @@ func hadChecksum(parameters []field, args any, sum uint32) bool {
 			isNew := func(f *field, v reflect.Value) bool {
 				return contains(guess, numbers[f]) && isZero(v)
 			}
-			if checksumOf(checkedText(parameters, args, isNew)) == sum {
+			if checksumOf(e.checkedText(parameters, args, isNew)) == sum {
 				return true
 			}
 			guesses = append(guesses, guess)
@@ -77,6 +79,14 @@ type verifiedEntry struct {
 	smallSum uint32
 }
 
+// An entryID names an entry among those of all workflows.
+type entryID struct {
+	workflow   workflowID
+	kind, name string
+	position   int
+	sum        uint32
+}
+
 // textsOf returns the JSON of these fields of a struct, to which args may point.
 func textsOf(fields []field, args any) (texts []string) {
 	v := reflect.Indirect(reflect.ValueOf(args))
@@ -88,26 +98,20 @@ func textsOf(fields []field, args any) (texts []string) {
 }
 
 func (e verifiedEntry) sumOfSmall(args any) uint32 {
-	return checksumOf(strings.Join(textsOf(e.small, args), ","))
+	return checksumOf([]byte(strings.Join(textsOf(e.small, args), ",")))
 }
 
-// verifiedEntries spares replays the encoding of large arguments. If it is full, it evicts an
-// arbitrary entry.
-type verifiedEntries struct {
-	mutex   sync.Mutex
-	entries map[string]verifiedEntry
-}
+// verifiedEntries spares replays the encoding of large arguments.
+type verifiedEntries struct{ cache[entryID, verifiedEntry] }
 
 // has returns whether the entry is verified, and its small arguments are still the same.
-func (c *verifiedEntries) has(id string, args any) bool {
-	c.mutex.Lock()
-	found, ok := c.entries[id]
-	c.mutex.Unlock()
+func (c *verifiedEntries) has(id entryID, args any) bool {
+	found, ok := c.get(id)
 	return ok && found.sumOfSmall(args) == found.smallSum
 }
 
 // add takes arguments that agree with their entry, and that are large together.
-func (c *verifiedEntries) add(id string, parameters []field, args any) {
+func (c *verifiedEntries) add(id entryID, parameters []field, args any) {
 	var added verifiedEntry
 	own := parameters[0].codec
 	if own.Kind() == reflect.Pointer {
@@ -122,32 +126,20 @@ func (c *verifiedEntries) add(id string, parameters []field, args any) {
 		return
 	}
 	added.smallSum = added.sumOfSmall(args)
-	c.mutex.Lock()
-	defer c.mutex.Unlock()
-	if c.entries == nil {
-		c.entries = map[string]verifiedEntry{}
-	}
-	for other := range c.entries {
-		if len(c.entries) < verifiedEntriesMax {
-			break
-		}
-		delete(c.entries, other)
-	}
-	c.entries[id] = added
+	c.put(id, added, 2*(len(id.workflow.key)+len(id.name))+fieldBytes*cap(added.small))
 }
 
 // passWith is like pass, for an entry that has arguments.
 func (c *WorkflowContext) passWith(wanted entry, parameters []field, args any) (*entry, bool) {
 	if c.position >= c.known {
-		wanted.Sum = checksumOf(checkedText(parameters, args, nil))
+		wanted.Sum = checksumOf(c.checked.checkedText(parameters, args, nil))
 		return c.pass(wanted)
 	}
 	wanted.Sum = c.record.Journal[c.position].Sum
-	req, verified := c.step.request, &c.step.owner.verified
-	maySkip := c.program.isWorker && req.Type == "handle" && !req.InTest
-	id := fmt.Sprintln(c.position, wanted.Sum, wanted.Kind, wanted.Name, req.EntityKey)
+	verified, maySkip := &c.program.verified, c.isInBox()
+	id := entryID{c.step.id(), wanted.Kind, wanted.Name, c.position, wanted.Sum}
 	if !maySkip || !verified.has(id, args) {
-		text := checkedText(parameters, args, nil)
+		text := c.checked.checkedText(parameters, args, nil)
 		if sum := checksumOf(text); sum != wanted.Sum && !hadChecksum(parameters, args, wanted.Sum) {
 			wanted.Sum = sum
 		} else if maySkip && len(text) > largeArgumentBytes {

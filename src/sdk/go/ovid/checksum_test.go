@@ -2,7 +2,6 @@ package ovid
 
 import (
 	"reflect"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -19,7 +18,7 @@ func TestAChecksumSurvivesNewFieldsThatAreStructsOrArrays(t *testing.T) {
 		Sizes      [2]int
 		Gift       struct{ Notes map[string]int }
 	}
-	old := checksumOf(checkedText(parametersOf(before{}), before{}, nil))
+	old := checksumOf(new(encoder).checkedText(parametersOf(before{}), before{}, nil))
 	var args after
 	if args.Gift.Notes = map[string]int{}; !hadChecksum(parametersOf(args), args, old) {
 		t.Error("new fields with zero values have changed the checksum")
@@ -51,15 +50,5 @@ func TestAWorkerSkipsOnlyTheLargeArgumentsThatItHasVerified(t *testing.T) {
 	other.EntityKey, tested.InTest, dry.Type = "j", true, "decode"
 	for name, each := range map[string]request{"other": other, "tested": tested, "dry": dry} {
 		expect(t, name, sending("b", 1, each), "other arguments")
-	}
-}
-
-func TestTheCacheOfVerifiedEntriesIsBounded(t *testing.T) {
-	var cache verifiedEntries
-	for i := 0; i <= verifiedEntriesMax; i++ {
-		cache.add(strconv.Itoa(i), parametersOf(""), "")
-	}
-	if len(cache.entries) != verifiedEntriesMax {
-		t.Fatal(len(cache.entries))
 	}
 }

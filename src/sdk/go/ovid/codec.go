@@ -25,6 +25,7 @@ type codec struct {
 	custom         bool       // whether the type marshals itself
 	recursive      bool       // whether a schema inside of its own has only its name
 	flat           bool       // whether it has no pointers, maps or slices, but for a time's
+	hasMaps        bool       // whether it is a map, or has one in its structs and arrays
 	holdsTables    bool       // whether it is an entity's struct with tables
 	table          *tableType // nil unless it is a Table
 	key, elem      *codec
@@ -34,6 +35,7 @@ type codec struct {
 // A field is a member of a struct, or a parameter.
 type field struct {
 	name, goName        string
+	prefix              string // the name in quotes, and a colon
 	description         string
 	index               []int
 	codec               *codec
@@ -52,7 +54,7 @@ func (cs codecs) of(t reflect.Type) (c *codec, err error) {
 			"another value, a fake, an argument or a result")
 	}
 	// Where a type contains itself, any value is allowed.
-	c = &codec{Type: t, schema: object{}, flat: isFlat(t)}
+	c = &codec{Type: t, schema: object{}, flat: isFlat(t), hasMaps: hasMaps(t)}
 	// Other types are not shared, since []Node has less of a schema inside of Node than outside.
 	if t.Name() != "" || t.Kind() == reflect.Struct {
 		cs[t] = c
@@ -89,7 +91,7 @@ func (cs codecs) of(t reflect.Type) (c *codec, err error) {
 
 // ofEntity is like of, but allows tables.
 func (cs codecs) ofEntity(t reflect.Type) (*codec, error) {
-	c := &codec{Type: t, schema: object{}}
+	c := &codec{Type: t, schema: object{}, hasMaps: hasMaps(t)}
 	for _, f := range reflect.VisibleFields(t) {
 		if isTable(f.Type) && (marshals(t) || f.Tag.Get("json") == "-") {
 			return nil, fmt.Errorf(`.%s: a Table is always stored, so it cannot have the tag "-", `+
@@ -117,6 +119,15 @@ func isFlat(t reflect.Type) bool {
 		}
 	}
 	return true
+}
+
+func hasMaps(t reflect.Type) bool {
+	for i := 0; t.Kind() == reflect.Struct && i < t.NumField(); i++ {
+		if hasMaps(t.Field(i).Type) {
+			return true
+		}
+	}
+	return t.Kind() == reflect.Map || t.Kind() == reflect.Array && hasMaps(t.Elem())
 }
 
 func marshals(t reflect.Type) bool {
@@ -233,6 +244,7 @@ func (cs codecs) addFields(c *codec, t reflect.Type, index []int) error {
 			added := field{name: orDefault(name, f.Name), goName: f.Name, index: at,
 				omitEmpty: options != "", optional: options != "" || f.Type.Kind() == reflect.Pointer,
 				description: f.Tag.Get("description")}
+			added.prefix = `"` + added.name + `":`
 			if c.holdsTables && isTable(f.Type) {
 				added.codec, err = cs.ofTable(f.Type)
 			} else {

@@ -8,7 +8,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
 )
 
 // A decoder reads valid JSON as encoding/json does, and also the stored form of exact.go. It leaves
@@ -20,6 +19,8 @@ type decoder struct {
 
 	// onTable gets each member of a state that stands for a table.
 	onTable func(f field, name, raw string) error
+
+	journal *journalReader // reads the entries of a record, unless it is nil
 }
 
 // decode reads text into v, which must be a zero value that can be set.
@@ -28,7 +29,7 @@ func (c *codec) decode(text string, v reflect.Value) error {
 }
 
 func (d *decoder) whole(text string, c *codec, v reflect.Value) error {
-	if !json.Valid([]byte(text)) {
+	if !isJSON(text) {
 		return fmt.Errorf("%.100q is not JSON", text)
 	}
 	d.rest = text
@@ -38,7 +39,7 @@ func (d *decoder) whole(text string, c *codec, v reflect.Value) error {
 // decodeArguments returns a value for each parameter, from a JSON array.
 func decodeArguments(text string, parameters []field) ([]reflect.Value, error) {
 	d := decoder{rest: text}
-	if !json.Valid([]byte(text)) || !d.takes('[') {
+	if !isJSON(text) || !d.takes('[') {
 		return nil, errors.New("the arguments are not a JSON array")
 	}
 	values := make([]reflect.Value, len(parameters))
@@ -69,10 +70,12 @@ func decodeAny(text string, pointer any) error {
 
 // next skips white space and separators, and returns the first byte of the next token.
 func (d *decoder) next() byte {
-	for strings.IndexByte(",: \t\r\n", d.rest[0]) >= 0 {
+	for {
+		if b := d.rest[0]; b != ',' && b != ':' && !isSpace(b) {
+			return b
+		}
 		d.rest = d.rest[1:]
 	}
-	return d.rest[0]
 }
 
 func (d *decoder) takes(bracket byte) bool {
@@ -85,48 +88,22 @@ func (d *decoder) takes(bracket byte) bool {
 
 // raw consumes a value, and returns its text.
 func (d *decoder) raw() string {
-	first, end := d.next(), 1
-	text := d.rest
-	switch first {
-	case '[', '{':
-		for d.takes(first); !d.takes(']') && !d.takes('}'); {
-			d.raw()
-		}
-		return text[:len(text)-len(d.rest)]
-	case '"':
-		for ; text[end] != '"'; end++ {
-			if text[end] == '\\' {
-				end++
-			}
-		}
-		end++
-	default:
-		if end = strings.IndexAny(text, ",]} \t\r\n"); end < 0 {
-			end = len(text)
-		}
-	}
-	d.rest = text[end:]
-	return text[:end]
-}
-
-// unquoted returns the content of a JSON string.
-func unquoted(raw string) string {
-	if !strings.Contains(raw, `\`) && utf8.ValidString(raw) {
-		return raw[1 : len(raw)-1]
-	}
-	var text string
-	_ = json.Unmarshal([]byte(raw), &text) // The string is valid.
+	d.next()
+	text := d.rest[:valueEnd(d.rest, 0, 0)]
+	d.rest = d.rest[len(text):]
 	return text
 }
 
 func (d *decoder) value(c *codec, v reflect.Value, depth int) (err error) {
-	switch kind := c.Kind(); {
+	switch kind := v.Kind(); {
 	case c.custom:
 		err = c.decodeExact(d.raw(), v)
 	case d.next() == 'n':
 		if d.raw(); kind == reflect.Slice {
 			v.Set(reflect.MakeSlice(c.Type, 0, 0))
 		}
+	case c == entryCodec && d.journal != nil:
+		*v.Addr().Interface().(**entry), err = d.journal.read(d, depth)
 	case kind == reflect.Pointer:
 		v.Set(reflect.New(c.elem.Type))
 		err = d.value(c.elem, v.Elem(), depth)
@@ -206,13 +183,14 @@ func (c *codec) decodeMapKey(raw string, key reflect.Value) error {
 }
 
 func (d *decoder) items(c *codec, v reflect.Value, depth int) error {
-	if c.Kind() == reflect.Slice {
+	isSlice := v.Kind() == reflect.Slice
+	if isSlice {
 		v.Set(reflect.MakeSlice(c.Type, 0, 0))
 	}
 	for i := 0; !d.takes(']'); i++ {
-		if c.Kind() == reflect.Slice && i < v.Cap() {
+		if isSlice && i < v.Cap() {
 			v.SetLen(i + 1)
-		} else if c.Kind() == reflect.Slice {
+		} else if isSlice {
 			v.Set(reflect.Append(v, reflect.Zero(c.Elem())))
 		}
 		if i >= v.Len() {
@@ -235,12 +213,18 @@ func (c *codec) decodeScalar(raw string, v reflect.Value) bool {
 		number, err := strconv.ParseUint(raw, 10, c.Bits())
 		v.SetUint(number)
 		return err == nil
+	case v.CanFloat():
+		number, err := strconv.ParseFloat(raw, c.Bits())
+		v.SetFloat(number)
+		return err == nil
+	case v.Kind() == reflect.Bool:
+		v.SetBool(raw == "true")
+		return raw == "true" || raw == "false"
 	case v.Kind() == reflect.String && raw[0] == '"':
 		v.SetString(unquoted(raw))
 		return true
 	}
-	return (v.CanFloat() || v.Kind() == reflect.Bool || c.isBytes()) &&
-		json.Unmarshal([]byte(raw), v.Addr().Interface()) == nil
+	return c.isBytes() && json.Unmarshal([]byte(raw), v.Addr().Interface()) == nil
 }
 
 func (c *codec) expectation() string {
@@ -267,7 +251,7 @@ func (c *codec) expectation() string {
 // makeMaps gives each nil map an empty value, in v itself and in its structs and arrays.
 func (c *codec) makeMaps(v reflect.Value) {
 	switch {
-	case c.flat:
+	case !c.hasMaps:
 	case c.Kind() == reflect.Map && v.IsNil():
 		v.Set(reflect.MakeMap(c.Type))
 	case c.Kind() == reflect.Array && !c.custom:

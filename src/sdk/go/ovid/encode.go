@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"sort"
 	"strconv"
+	"sync"
 	"unicode/utf8"
 )
 
@@ -66,6 +67,18 @@ type encoder struct {
 	omits fieldFilter // may be nil
 }
 
+// spareEncoders have buffers for whole states, which would otherwise be most of a step's garbage.
+var spareEncoders = sync.Pool{New: func() any { return new(encoder) }}
+
+// borrowEncoder returns an empty encoder, whose options the caller must not change.
+func borrowEncoder() *encoder { return spareEncoders.Get().(*encoder) }
+
+func (e *encoder) release() {
+	if e.Reset(); e.Cap() <= 2*jsonBytesMax {
+		spareEncoders.Put(e)
+	}
+}
+
 func (e *encoder) isFull() bool { return e.limited && e.Len()+e.pending > jsonBytesMax }
 
 // reserve returns an error if that many further bytes would exceed the limit.
@@ -77,15 +90,19 @@ func (e *encoder) reserve(size int) error {
 }
 
 func (e *encoder) value(c *codec, v reflect.Value, depth int) error {
-	size := 0
-	if !c.custom && (v.Kind() == reflect.String || v.Kind() == reflect.Slice) {
-		size = v.Len()
+	if e.limited {
+		size := 0
+		if !c.custom && (v.Kind() == reflect.String || v.Kind() == reflect.Slice) {
+			size = v.Len()
+		}
+		if err := e.reserve(size); err != nil {
+			return err
+		}
+		e.pending -= size
 	}
-	if err := e.reserve(size); err != nil {
-		return err
-	}
-	e.pending -= size
-	switch {
+	switch known := knownText(c, v); {
+	case known != "":
+		e.WriteString(known)
 	case depth > depthMax:
 		return errors.New(": the value contains itself, or is nested too deeply")
 	case c.table != nil:
@@ -93,9 +110,13 @@ func (e *encoder) value(c *codec, v reflect.Value, depth int) error {
 	case c.custom:
 		return e.exact(v)
 	case v.CanInt():
-		e.WriteString(strconv.FormatInt(v.Int(), 10))
+		e.Write(strconv.AppendInt(make([]byte, 0, 20), v.Int(), 10))
+	case v.CanUint():
+		e.Write(strconv.AppendUint(make([]byte, 0, 20), v.Uint(), 10))
 	case v.Kind() == reflect.String && !utf8.ValidString(v.String()):
 		return fmt.Errorf(": %.40q is not valid UTF-8; use []byte", v.String())
+	case v.Kind() == reflect.String:
+		return e.quote(v.String())
 	case v.Kind() == reflect.Pointer && !v.IsNil():
 		start := e.Len()
 		err := e.value(c.elem, v.Elem(), depth+1)
@@ -126,15 +147,16 @@ func (e *encoder) value(c *codec, v reflect.Value, depth int) error {
 
 func (e *encoder) members(c *codec, v reflect.Value, depth int) error {
 	e.WriteByte('{')
-	for i, f := range c.sorted {
+	for i := range c.sorted {
+		f := &c.sorted[i]
 		member := v.FieldByIndex(f.index)
-		isRaw := e.form == storedForm && f.codec.Type == typeOf[json.RawMessage]()
-		if (f.omitEmpty || e.sparse || isRaw) && isEmpty(member) ||
-			e.omits != nil && e.omits(&c.sorted[i], member) {
+		mayOmit := f.omitEmpty || e.sparse ||
+			e.form == storedForm && f.codec.Type == typeOf[json.RawMessage]()
+		if mayOmit && isEmpty(member) || e.omits != nil && e.omits(f, member) {
 			continue
 		}
 		e.separate()
-		e.WriteString(`"` + f.name + `":`)
+		e.WriteString(f.prefix)
 		if err := e.value(f.codec, member, depth+1); err != nil {
 			return within("."+f.goName, depth, err)
 		}
@@ -211,6 +233,11 @@ func (e *encoder) separate() {
 
 // arguments returns a JSON array of the values, without a final None.
 func (e *encoder) arguments(parameters []field, values ...reflect.Value) string {
+	e.writeArguments(parameters, values...)
+	return e.String()
+}
+
+func (e *encoder) writeArguments(parameters []field, values ...reflect.Value) {
 	e.WriteByte('[')
 	for i, v := range values {
 		if i == len(values)-1 && v.Type() == typeOf[None]() && parameters[i].index == nil {
@@ -221,7 +248,7 @@ func (e *encoder) arguments(parameters []field, values ...reflect.Value) string 
 			panic(fmt.Errorf("argument %s%w", parameters[i].name, err))
 		}
 	}
-	return e.String() + "]"
+	e.WriteByte(']')
 }
 
 // identities returns the arguments of a timer or a task, and then any other text by which an
@@ -243,11 +270,13 @@ func within(step string, depth int, err error) error {
 }
 
 func isEmpty(v reflect.Value) bool {
-	if v.Kind() == reflect.Slice || v.Kind() == reflect.Map {
+	switch v.Kind() {
+	case reflect.Slice, reflect.Map, reflect.String:
 		return v.Len() == 0
-	}
-	if v.CanFloat() {
+	case reflect.Float32, reflect.Float64:
 		return math.Float64bits(v.Float()) == 0 // The zero value is not -0.
+	case reflect.Struct, reflect.Array:
+		return false
 	}
-	return v.Kind() != reflect.Struct && v.Kind() != reflect.Array && v.IsZero()
+	return v.IsZero()
 }

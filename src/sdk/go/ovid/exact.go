@@ -36,7 +36,7 @@ func (e *encoder) exact(v reflect.Value) error {
 	case json.RawMessage:
 		if isStored && len(value) == 0 {
 			return errors.New(": an empty json.RawMessage would come back as null")
-		} else if isStored && json.Valid(value) && utf8.Valid(value) {
+		} else if isStored && isJSON(string(value)) && utf8.Valid(value) {
 			e.Write(bytes.TrimSpace(value))
 			return nil
 		}
@@ -78,6 +78,8 @@ func (c *codec) decodeExact(raw string, v reflect.Value) (err error) {
 		} else {
 			err = json.Unmarshal([]byte(raw), target)
 		}
+	case *json.RawMessage:
+		*target = json.RawMessage(raw)
 	case *big.Int:
 		err = target.UnmarshalJSON([]byte(strings.Trim(raw, `"`)))
 	default:

@@ -100,7 +100,7 @@ func (c *Context) reportRequest() error {
 		return nil
 	}
 	place := "unknown"
-	for frames := runtime.CallersFrames(callers(nil)); ; {
+	for frames := runtime.CallersFrames(callers()); ; {
 		frame, more := frames.Next()
 		if isOwnSource(frame.File) && !strings.HasPrefix(frame.Function, "net/http.") {
 			place = fmt.Sprintf("%s:%d", path.Base(frame.File), frame.Line)

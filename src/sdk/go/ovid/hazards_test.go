@@ -117,7 +117,7 @@ func TestAWorkflowMayWaitForALogger(t *testing.T) {
 		name <- goroutineName()
 		log.New(slowWriter{}, "", 0).Print("line")
 	}()
-	succeed(t, watch(<-name, done))
+	succeed(t, watch(name, done))
 }
 
 func TestALoggerMayLeaveAGoroutineRunning(t *testing.T) {

@@ -74,6 +74,8 @@ type entry struct {
 	Key     string   `json:"key,omitempty"`
 	Sum     uint32   `json:"sum,omitempty"`
 	Outcome *outcome `json:"outcome,omitempty"`
+
+	text string `json:"-"` // its JSON if steps share it, or else empty
 }
 
 type outcome struct {
@@ -96,22 +98,23 @@ var (
 )
 
 // splitState returns the JSON of a workflow's fields, and its record, which may be empty.
-func splitState(state string) (fields string, r *record, err error) {
+func splitState(state string, j *journalReader) (fields string, r *record, err error) {
 	r = &record{Format: recordFormat}
 	if state == "" {
 		return "", r, nil
 	}
-	if !json.Valid([]byte(state)) {
+	if !isJSON(state) {
 		return "", nil, fmt.Errorf("%.100q is not JSON", state)
 	}
-	text, fields := cutMember(state, recordName)
-	if text == "" {
-		return fields, r, nil
-	}
-	if err = (&decoder{rest: text}).value(recordCodec, reflect.ValueOf(r).Elem(), 0); err != nil {
-		format, _ := cutMember(text, "format") // A later format may have members that this one lacks.
-		r.Format, _ = strconv.Atoi(format)
-	}
+	fields = takeMember(state, recordName, func(d *decoder) {
+		start := *d
+		r, d.journal = &record{Format: recordFormat}, j
+		if err = d.value(recordCodec, reflect.ValueOf(r).Elem(), 0); err != nil {
+			*d = start
+			format, _ := cutMember(d.raw(), "format") // A later format may have further members.
+			r.Format, _ = strconv.Atoi(format)
+		}
+	})
 	if r.Format > recordFormat {
 		err = fmt.Errorf("its journal has the format %d, but this library reads only the format %d; "+
 			"renew it with ovid new --update", r.Format, recordFormat)
@@ -121,19 +124,25 @@ func splitState(state string) (fields string, r *record, err error) {
 
 // cutMember returns one member of a valid JSON object, and the object without that member.
 func cutMember(text, name string) (value, rest string) {
+	rest = takeMember(text, name, func(d *decoder) { value = d.raw() })
+	return value, rest
+}
+
+// takeMember is like cutMember, but lets a function consume the value.
+func takeMember(text, name string, consume func(*decoder)) (rest string) {
 	d := decoder{rest: text}
 	if !d.takes('{') {
-		return "", text
+		return text
 	}
 	var others []string
 	for !d.takes('}') {
-		if key, raw := d.raw(), d.raw(); unquoted(key) == name {
-			value = raw
+		if key := d.raw(); unquoted(key) == name {
+			consume(&d)
 		} else {
-			others = append(others, key+":"+raw)
+			others = append(others, key+":"+d.raw())
 		}
 	}
-	return value, "{" + strings.Join(others, ",") + "}"
+	return "{" + strings.Join(others, ",") + "}"
 }
 
 func (r *record) encode() (string, error) {
@@ -142,11 +151,17 @@ func (r *record) encode() (string, error) {
 
 // joinedWith returns the state that has this record and these fields.
 func (r *record) joinedWith(fields string) (string, error) {
-	text, err := r.encode()
-	if fields != "{}" {
-		text += ","
+	e := borrowEncoder()
+	defer e.release()
+	e.WriteString(`{"` + recordName + `":`)
+	if err := e.value(recordCodec, reflect.ValueOf(r).Elem(), 0); err != nil {
+		return "", fmt.Errorf("the journal%w", err)
 	}
-	return `{"` + recordName + `":` + text + fields[1:], err
+	if fields != "{}" {
+		e.WriteByte(',')
+	}
+	e.WriteString(fields[1:])
+	return e.String(), nil
 }
 
 func (r *record) isOpen() bool     { return r != nil && len(r.Arguments) > 0 }
@@ -174,8 +189,9 @@ func (r *record) follow(position int, wanted entry) (found *entry, isNew bool, e
 			return nil, false, fmt.Errorf("a journal has at most %d entries; %s", entriesMax,
 				restartAdvice)
 		}
-		r.Journal = append(r.Journal, &wanted)
-		return &wanted, true, nil
+		added := wanted // Only a new entry goes to the heap.
+		r.Journal = append(r.Journal, &added)
+		return &added, true, nil
 	}
 	found = r.Journal[position]
 	switch {

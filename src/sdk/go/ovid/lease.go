@@ -120,7 +120,7 @@ func (l *lease) isStray() bool {
 	if l.program == nil || !l.program.isWorker {
 		return false
 	}
-	stack := callers(nil)
+	stack := callers()
 	if isReplay(stack) {
 		return false
 	}

@@ -10,6 +10,7 @@ import (
 	"reflect"
 	"regexp"
 	"runtime"
+	"runtime/debug"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -37,7 +38,7 @@ type WorkflowContext struct {
 	isTimed    bool          // whether that await had a timeout
 	spins      map[int]int   // by position; see resultOf
 	timedOut   func() string // describes what the latest timeout has waited for
-	stack      []uintptr     // is that of the current use
+	checked    encoder       // the buffer for the checksums of all entries
 
 	state     replayState     // Only stop changes it.
 	results   []reflect.Value // are the function's, if it has returned
@@ -64,7 +65,7 @@ type handle struct {
 	position int
 	label    string
 	result   *codec // is nil for a method without a result
-	site     site
+	site     site   // is 0 unless the step findsSites
 	isRead   bool
 	isNew    bool   // whether this replay has started it
 	event    string // If this is not empty, the handle only stands for that member of a First.
@@ -105,7 +106,7 @@ var errStopped = errors.New("the step has failed")
 func (c *WorkflowContext) replay(args reflect.Value) error {
 	name, done := make(chan string, 1), make(chan None)
 	go c.runFunction(args, name, done)
-	blocked := watch(<-name, done)
+	blocked := watch(name, done)
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	if c.stop(replayEnded, nil); c.failure == nil {
@@ -131,6 +132,7 @@ func (c *WorkflowContext) runFunction(args reflect.Value, name chan<- string, do
 			}
 		}
 	}()
+	debug.SetPanicOnFault(true) // It marks the goroutine for isOwnGoroutine.
 	own := goroutineName()
 	defer c.step.watchRequests(own)()
 	name <- own
@@ -153,14 +155,17 @@ var (
 
 // watch waits for a goroutine. It returns an error if that sleeps or stays blocked, because all
 // handlers of the application would wait too. Nothing can end such a goroutine.
-func watch(name string, done <-chan None) error {
+func watch(names <-chan string, done <-chan None) error {
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
-	for blocked := time.Duration(0); ; {
+	for blocked, name := time.Duration(0), ""; ; {
 		select {
 		case <-done:
 			return nil
 		case <-ticker.C:
+		}
+		if name == "" { // To wait for it any earlier would cost each step a switch of threads.
+			name = <-names
 		}
 		dump := dumpOf(name)
 		if blocked += pollInterval; !blockedState.MatchString(dump) || isLogging(dump) {
@@ -205,8 +210,7 @@ func blockingError(dump string) error {
 // than the function's must go on, because the function may be waiting for it, and so must a panic.
 func (c *WorkflowContext) do(what string, use func()) (mayExit bool) {
 	defer c.enter(what).Unlock()
-	c.stack = callers(c.stack)
-	isOwn := isReplay(c.stack)
+	isOwn := c.isOwnGoroutine()
 	switch {
 	case !isOwn && (c.state == replayRunning || c.state == replayWaiting):
 		c.stop(replayFailed, fmt.Errorf("%s was used in another goroutine (%s), but a workflow has "+
@@ -227,6 +231,20 @@ func (c *WorkflowContext) do(what string, use func()) (mayExit bool) {
 		use()
 	}
 	return isOwn && c.state != replayUnwinding
+}
+
+// isOwnGoroutine returns whether the caller runs a workflow's function. A walk of the stack costs
+// more than the rest of a use, so a box trusts the only setting that Go keeps for each goroutine.
+// New goroutines do not inherit it.
+func (c *WorkflowContext) isOwnGoroutine() bool {
+	isMarked := debug.SetPanicOnFault(false)
+	debug.SetPanicOnFault(isMarked)
+	return isMarked && c.isInBox() || isReplay(callers())
+}
+
+// isInBox is false in sim, in explore, in a sandbox and in a dry run.
+func (c *WorkflowContext) isInBox() bool {
+	return c.program.isWorker && c.request.Type == "handle" && !c.request.InTest
 }
 
 // await is like do, for a use that may call suspend. After a stop, it ends the function.
@@ -255,9 +273,10 @@ func (c *WorkflowContext) stop(state replayState, failure error) {
 // suspend saves the fields, and ends the function. It returns only within a panic, which
 // runtime.Goexit would swallow.
 func (c *WorkflowContext) suspend(describe func() string) error {
-	if isPanicking(c.stack) {
+	stack := stackOfUse()
+	if isPanicking(stack) {
 		c.stop(replayUnwinding, fmt.Errorf("a deferred function awaits after a panic (%s); a panic "+
-			"is a bug, so let it fail the step, and compensate only for an error", c.site()))
+			"is a bug, so let it fail the step, and compensate only for an error", siteIn(stack)))
 		return errStopped
 	}
 	if c.restart != nil {
@@ -270,7 +289,7 @@ func (c *WorkflowContext) suspend(describe func() string) error {
 	fields, _, err := c.entity.save()
 	c.step.fields = must(fields, err)
 	if c.awaits != c.record.Awaits || c.hasEntered {
-		awaited := fmt.Sprintf("%s (%s)", describe(), c.site())
+		awaited := fmt.Sprintf("%s (%s)", describe(), siteIn(stack))
 		c.step.effects.Awaited = &awaited
 	}
 	c.record.Awaits = c.awaits
@@ -290,8 +309,8 @@ func (c *WorkflowContext) pass(wanted entry) (found *entry, isNew bool) {
 			restartAdvice)
 	}
 	c.hasEntered = c.hasEntered || isNew
-	if isEffect := contains([]string{sendEntry, taskEntry, callEntry, childEntry}, wanted.Kind); isEffect &&
-		c.restart != nil && !c.restart.isAsked.Load() {
+	if c.restart != nil && !c.restart.isAsked.Load() &&
+		contains([]string{sendEntry, taskEntry, callEntry, childEntry}, wanted.Kind) {
 		c.noteHazard(fmt.Sprintf("starts %s after ovid.Restart", found), restartHint)
 	}
 	return found, isNew
@@ -368,7 +387,10 @@ func (c *WorkflowContext) wait(wanted entry, timeout func() time.Duration, subje
 // newHandle returns the handle of the entry that the function has just passed.
 func (c *WorkflowContext) newHandle(e *entry, label string, result *codec) *handle {
 	h := &handle{replay: c, entry: e, position: c.position - 1, label: label, result: result,
-		site: c.site(), isNew: c.position > c.known}
+		isNew: c.position > c.known}
+	if c.step.findsSites {
+		h.site = c.site()
+	}
 	c.handles = append(c.handles, h)
 	return h
 }
@@ -378,12 +400,19 @@ func (c *WorkflowContext) own(given ...AnyStarted) []*handle {
 	for i, each := range given {
 		if _, isEvent := each.(firstEvent); isEvent {
 			panic("only ctx.First takes ovid.OnSignal and ovid.OnCancel")
-		} else if each == nil || each.awaitable() == nil || each.awaitable().replay != c {
-			panic("this ovid.Started is a zero value, or comes from another step or workflow")
+		} else if each != nil {
+			handles[i] = each.awaitable()
 		}
-		handles[i] = each.awaitable()
+		c.owned(handles[i])
 	}
 	return handles
+}
+
+func (c *WorkflowContext) owned(h *handle) *handle {
+	if h == nil || h.replay != c {
+		panic("this ovid.Started is a zero value, or comes from another step or workflow")
+	}
+	return h
 }
 
 // member returns how the entry of a First or a Cancel names the handle.
@@ -422,25 +451,50 @@ func (c *WorkflowContext) checkEnd(isRestart bool) error {
 		return err
 	}
 	for _, h := range c.handles {
-		if !h.isRead && h.hasEnded() && h.entry.Outcome.GaveUp != nil {
-			return fmt.Errorf("the outcome of %s (%s) would be lost: it is an ovid.GaveUp, so the work "+
-				"may have happened; handle the error of Await, since Succeeded and First do not read "+
-				"a GaveUp", h.label, h.site)
-		} else if !h.isRead {
-			return fmt.Errorf("the outcome of %s (%s) would be lost, because the function returns "+
-				"without it; await it with Await, Succeeded or Gather, also after a timeout or "+
-				"First, or call its Cancel", h.label, h.site)
+		if !h.isRead {
+			return c.step.lostOutcome(h)
 		}
 	}
 	return nil
 }
 
-// A site has the innermost frames of a use. Finding its line is slow, and so is left for later.
-type site [10]uintptr
+// lostOutcome returns the error for a handle that the function has not read. Only that error needs
+// the site of a handle, which is too slow to find in each replay, so a further replay finds it.
+func (s *workflowStep) lostOutcome(h *handle) error {
+	if !s.findsSites {
+		s.findsSites, s.record.Awaits = true, math.MaxInt // It must not log again.
+		if _, err := s.replay(); err != nil {
+			return err
+		}
+	}
+	if h.hasEnded() && h.entry.Outcome.GaveUp != nil {
+		return fmt.Errorf("the outcome of %s (%s) would be lost: it is an ovid.GaveUp, so the work "+
+			"may have happened; handle the error of Await, since Succeeded and First do not read "+
+			"a GaveUp", h.label, h.site)
+	}
+	return fmt.Errorf("the outcome of %s (%s) would be lost, because the function returns "+
+		"without it; await it with Await, Succeeded or Gather, also after a timeout or "+
+		"First, or call its Cancel", h.label, h.site)
+}
 
-func (c *WorkflowContext) site() (s site) {
-	copy(s[:], c.stack)
-	return s
+// A site is the program counter of the application's call of a use. Finding its line is slow, and
+// so is left for later.
+type site uintptr
+
+// site returns that of the current use.
+func (c *WorkflowContext) site() site { return siteIn(stackOfUse()) }
+
+// siteIn returns the innermost frame of the application.
+func siteIn(stack []uintptr) site {
+	for len(stack) > 1 && !isOwnSource(site(stack[0]).frame().File) {
+		stack = stack[1:]
+	}
+	return site(stack[0])
+}
+
+func (s site) frame() runtime.Frame {
+	frame, _ := runtime.CallersFrames([]uintptr{uintptr(s)}).Next()
+	return frame
 }
 
 var libraryDirectory = func() string {
@@ -455,22 +509,30 @@ func isOwnSource(file string) bool {
 
 // String returns the application's file and line, such as "trip.go:31".
 func (s site) String() string {
-	frames := runtime.CallersFrames(s[:])
-	for {
-		frame, more := frames.Next()
-		if isOwnSource(frame.File) || !more {
-			return fmt.Sprintf("%s:%d", path.Base(frame.File), frame.Line)
+	if s == 0 {
+		return "unknown"
+	}
+	frame := s.frame()
+	return fmt.Sprintf("%s:%d", path.Base(frame.File), frame.Line)
+}
+
+// callers returns the whole stack of its caller.
+func callers() []uintptr {
+	for size := 32; ; size *= 2 {
+		buffer := make([]uintptr, size)
+		if count := runtime.Callers(2, buffer); count < size {
+			return buffer[:count]
 		}
 	}
 }
 
-// callers returns the whole stack of its caller, in the buffer if that is large enough.
-func callers(buffer []uintptr) []uintptr {
-	for buffer = buffer[:cap(buffer)]; ; buffer = make([]uintptr, 2*len(buffer)+32) {
-		if count := runtime.Callers(2, buffer); count < len(buffer) {
-			return buffer[:count]
-		}
+// stackOfUse returns the stack from the innermost call of do, which the caller must be within.
+func stackOfUse() []uintptr {
+	stack, wanted := callers(), codeOf((*WorkflowContext).do)
+	for len(stack) > 1 && runtime.FuncForPC(stack[0]-1).Entry() != wanted {
+		stack = stack[1:]
 	}
+	return stack
 }
 
 // isReplay returns whether runFunction is at the bottom of the stack.

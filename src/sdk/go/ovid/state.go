@@ -32,7 +32,7 @@ func (p *program) load(stored item, l *lease, read tableReader) (*loadedEntity, 
 	var err error
 	if t.function != nil {
 		var r *record
-		if text, r, err = splitState(text); err != nil {
+		if text, r, err = p.readState(workflowID{t, stored.EntityKey}, text); err != nil {
 			return nil, fmt.Errorf("cannot read the state of %s: %v", t.name, err)
 		}
 		r.owner, *recordOf(e.Value) = t, r

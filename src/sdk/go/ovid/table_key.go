@@ -127,7 +127,7 @@ func (k keyType) decodeName(name string) (reflect.Value, error) {
 		return v.Elem(), v.Interface().(encoding.TextUnmarshaler).UnmarshalText([]byte(name))
 	}
 	var parsed any
-	if k.Kind() == reflect.String || !json.Valid([]byte(name)) || decodeAny(name, &parsed) != nil {
+	if k.Kind() == reflect.String || !isJSON(name) || decodeAny(name, &parsed) != nil {
 		parsed = name
 	}
 	return k.decode(withIntegers(parsed))

@@ -3,6 +3,7 @@ package ovid
 // This file has the reads and changes of the worker protocol, and answers them for a sandbox.
 
 import (
+	"encoding/json"
 	"fmt"
 	"math/rand"
 )
@@ -37,6 +38,11 @@ type storedEntry struct {
 	key     any
 	value   string
 	version int
+}
+
+// MarshalJSON is the inverse of UnmarshalJSON, without which the type can have no codec.
+func (e storedEntry) MarshalJSON() ([]byte, error) {
+	return json.Marshal([]any{e.key, e.value, e.version})
 }
 
 func (e *storedEntry) UnmarshalJSON(text []byte) error {

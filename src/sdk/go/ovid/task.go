@@ -124,7 +124,7 @@ type AnyTask interface {
 // A task is a Task without type parameters.
 type task struct {
 	declared       AnyTask
-	name           string
+	name, label    string // as in "charge" and "the task charge"
 	timeout        time.Duration
 	concurrency    int
 	attempts       int
@@ -164,7 +164,7 @@ func (p *program) addTask(t *task) error {
 	if t.result, err = p.codecs.of(t.function.Type().Out(0)); err != nil {
 		return fmt.Errorf("task %s: result%w", t.name, err)
 	}
-	t.parameters, p.tasks[t.name] = []field{parameter}, t
+	t.label, t.parameters, p.tasks[t.name] = "the task "+t.name, []field{parameter}, t
 	described := object{"name": t.name, "timeout": t.timeout.Seconds()}
 	if t.concurrency != 0 {
 		described["concurrency"] = t.concurrency

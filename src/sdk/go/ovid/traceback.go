@@ -61,7 +61,7 @@ type trace []runtime.Frame
 // traceback returns the trace of a panic. Unlike debug.Stack, it is equal in every process.
 func traceback() trace {
 	var own, ofLibraries, all trace
-	frames := runtime.CallersFrames(callers(nil)[2:])
+	frames := runtime.CallersFrames(callers()[2:])
 	for frame, more := frames.Next(); more; frame, more = frames.Next() {
 		all = append(all, frame)
 		switch name, _, _ := strings.Cut(frame.Function, "."); {

@@ -5,13 +5,13 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"io"
 	"os"
 	"reflect"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -105,10 +105,13 @@ type request struct {
 	} `json:"resumptions"`
 
 	tableAnswer // if the Type is "entries", and this is no request
-	readTable   tableReader
-	watch       *attemptWatch
-	sendLine    func(logLine) // It is nil unless a box takes the log lines of this attempt.
+
+	readTable tableReader   `json:"-"`
+	watch     *attemptWatch `json:"-"`
+	sendLine  func(logLine) `json:"-"` // It is nil unless a box takes the log lines of this attempt.
 }
+
+var requestCodec = must(codecs{}.of(typeOf[request]()))
 
 type reply struct {
 	ID uint64 `json:"id"`
@@ -332,15 +335,20 @@ func (w *worker) serve() {
 // receive returns the next line from Ovid, and exits if there is none.
 func (w *worker) receive() *request {
 	req := new(request)
-	line, err := w.lines.ReadBytes('\n')
+	line, err := w.lines.ReadString('\n')
 	if err == nil {
-		err = json.Unmarshal(line, req)
+		d := decoder{skipsUnknownFields: true}
+		err = d.whole(line, requestCodec, reflect.ValueOf(req).Elem())
 	}
 	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
 		w.exit()
 	} else if err != nil {
 		fmt.Fprintln(os.Stderr, "error: cannot read a request:", err)
 		os.Exit(1)
+	}
+	// Caches and kept errors have these names, and must not keep the whole line alive.
+	for _, name := range []*string{&req.EntityType, &req.EntityKey, &req.Method} {
+		*name = strings.Clone(*name)
 	}
 	return req
 }
@@ -401,12 +409,33 @@ func (w *worker) write(id uint64, message any) {
 
 // tryWrite may run concurrently, because an os.File completes one Write before it starts the next.
 func (w *worker) tryWrite(message any) bool {
-	var line encoder
-	if err := line.marshal(message); err != nil || line.Len() >= lineBytesMax {
+	line := borrowEncoder()
+	defer line.release()
+	if err := line.message(message); err != nil || line.Len() >= lineBytesMax {
 		return false
 	}
 	_, _ = w.socket.Write(append(line.Bytes(), '\n')) // If Ovid is gone, the next read says so.
 	return true
+}
+
+// message is like marshal, but itself quotes the state of a reply, which is most of its bytes.
+func (e *encoder) message(message any) error {
+	rep, ok := message.(*reply)
+	if !ok || rep.State == "" || !utf8.ValidString(rep.State) {
+		return e.marshal(message)
+	}
+	var others encoder
+	stateless := *rep
+	stateless.State = ""
+	if err := others.marshal(&stateless); err != nil {
+		return err
+	}
+	afterID := bytes.IndexAny(others.Bytes(), ",}")
+	e.Write(others.Next(afterID))
+	e.WriteString(`,"state":`)
+	err := e.quote(rep.State)
+	e.Write(others.Bytes())
+	return err
 }
 
 func (p *program) supports(feature string) bool { return contains(p.features, feature) }

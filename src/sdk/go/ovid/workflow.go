@@ -199,7 +199,7 @@ func (c *WorkflowContext) run(declared AnyTask, args any) (s started) {
 	c.do("ovid.Run", func() {
 		t := c.program.taskOf(declared)
 		e, isNew := c.passWith(entry{Kind: taskEntry, Name: t.name}, t.parameters, args)
-		s.handle = c.newHandle(e, "the task "+t.name, t.result)
+		s.handle = c.newHandle(e, t.label, t.result)
 		if isNew {
 			start := c.step.run(declared, args).start
 			start.Then = &continuation{replyMethod, hiddenArguments(s.handle.position, t.name)}
@@ -266,7 +266,7 @@ func (s started) awaitable() *handle { return s.handle }
 // returns the same as often as it is called.
 func (s Started[R]) Await(ctx *WorkflowContext) (result R, err error) {
 	err = ctx.await("Started.Await", func() error {
-		if err := ctx.join(ctx.own(s)); err != nil {
+		if err := ctx.join(ctx.owned(s.handle)); err != nil {
 			return err
 		}
 		return ctx.resultOf(s.handle, ctx.awaits-1, &result)
@@ -278,7 +278,7 @@ func (s Started[R]) Await(ctx *WorkflowContext) (result R, err error) {
 // That is easy to discard, so the handle then stays unread until [Started.Await] has returned it.
 func (s Started[R]) Succeeded(ctx *WorkflowContext) (bool, error) {
 	err := ctx.await("Started.Succeeded", func() error {
-		if err := ctx.join(ctx.own(s)); err != nil {
+		if err := ctx.join(ctx.owned(s.handle)); err != nil {
 			return err
 		}
 		h := s.handle
@@ -308,7 +308,7 @@ func (s Started[R]) Within(ctx *WorkflowContext, timeout time.Duration) (result 
 // arrived, a child is cancelled, and a task gets no further attempt. A running attempt may still
 // succeed, so awaiting that task returns a [GaveUp]. A call goes on.
 func (s Started[R]) Cancel(ctx *WorkflowContext) {
-	ctx.do("Started.Cancel", func() { ctx.cancel(ctx.own(s)[0]) })
+	ctx.do("Started.Cancel", func() { ctx.cancel(ctx.owned(s.handle)) })
 }
 
 func (c *WorkflowContext) cancel(h *handle) {
@@ -361,7 +361,7 @@ func (c *WorkflowContext) Gather(handles ...AnyStarted) error {
 func (c *WorkflowContext) gather(handles []AnyStarted, target func(index int) any) error {
 	return c.await("Gather", func() (first error) {
 		own := c.own(handles...)
-		if err := c.join(own); err != nil {
+		if err := c.join(own...); err != nil {
 			return err
 		}
 		for i, h := range own {
@@ -437,7 +437,7 @@ func erasedHandles[R any](handles []Started[R]) []AnyStarted {
 }
 
 // join stops the replay unless all handles have ended.
-func (c *WorkflowContext) join(handles []*handle) error {
+func (c *WorkflowContext) join(handles ...*handle) error {
 	if open := without(handles, (*handle).hasEnded); len(open) > 0 {
 		if len(handles) > 1 && c.hasLevel() {
 			for _, h := range open {

@@ -151,7 +151,8 @@ type workflowStep struct {
 	record *record
 	fields string // has the JSON of the fields as of the latest await
 
-	pending []string // is as in the worker protocol
+	pending    []string // is as in the worker protocol
+	findsSites bool     // whether a replay notes where each handle begins
 }
 
 func newWorkflowStep(ctx *Context, workflow reflect.Value) (s *workflowStep, err error) {
@@ -229,6 +230,8 @@ func (s *workflowStep) save() (err error) {
 	}
 	return err
 }
+
+func (s *workflowStep) id() workflowID { return workflowID{s.owner, s.request.EntityKey} }
 
 func (s *workflowStep) warn(format string, args ...any) {
 	s.Logf(Warning, "the workflow "+format, args...)
@@ -464,6 +467,7 @@ func (s *workflowStep) finish(end *outcome) {
 	// Only the history needs this record, and the box can do without it.
 	s.effects.FinalRecord, _ = s.record.encode()
 	s.record.finish(end)
+	s.program.journals.remove(s.id())
 	s.setHiddenTimer(forgetMethod, "[]", orDefault(s.owner.Retention, defaultRetention).Seconds())
 	s.effects.Awaited = new(string)
 }

@@ -9,6 +9,7 @@ import (
 	"math"
 	"reflect"
 	"runtime"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -316,7 +317,7 @@ func TestAChecksumSurvivesANewFieldAndTheOrderOfAMap(t *testing.T) {
 		Sizes map[string]int
 	}
 	sum := func(args any) uint32 {
-		return checksumOf(checkedText(parametersOf(args), args, nil))
+		return checksumOf(new(encoder).checkedText(parametersOf(args), args, nil))
 	}
 	sizes := map[string]int{"a": 1, "b": 2, "c": 3, "d": 4}
 	if old := sum(before{sizes}); old != sum(after{"", sizes}) || old == sum(after{"new", sizes}) {
@@ -475,4 +476,54 @@ func TestASignalHasNoRandomNumbers(t *testing.T) {
 	if _, ok := typeOf[*SignalContext]().MethodByName("Rand"); ok {
 		t.Fatal("a SignalContext has Rand")
 	}
+}
+
+// replyInBox starts the workflow as the worker of a box does.
+func replyInBox(f func(*Job, *WorkflowContext) error) *reply {
+	body.Store(f)
+	p := must(compile(jobs, 1))
+	p.isWorker = true
+	return replyFrom(p, request{Type: "handle",
+		item: item{EntityType: "Job", EntityKey: "k", Method: "work", Arguments: "[]"}})
+}
+
+func TestOnlyTheFunctionsGoroutineMayUseTheContextInABox(t *testing.T) {
+	elsewhere := func(isMarked bool) func(*Job, *WorkflowContext) error {
+		return func(_ *Job, ctx *WorkflowContext) error {
+			done := make(chan error)
+			go func() {
+				debug.SetPanicOnFault(isMarked || debug.SetPanicOnFault(false))
+				done <- ctx.Sleep(1)
+			}()
+			return <-done
+		}
+	}
+	expect(t, "another one", replyInBox(elsewhere(false)), "in another goroutine (workflow_test.go:")
+	_, err := startJob(elsewhere(true))
+	expect(t, "a marked one in a test", fmt.Sprint(err), "in another goroutine")
+	expect(t, "its own without the mark", replyInBox(func(_ *Job, ctx *WorkflowContext) error {
+		debug.SetPanicOnFault(false)
+		return ctx.Sleep(1)
+	}), "!error")
+}
+
+func TestALostOutcomeHasItsLineAndRepeatsNoLog(t *testing.T) {
+	var place string
+	rep := replyInBox(func(_ *Job, ctx *WorkflowContext) error {
+		ctx.Logf(Info, "once")
+		place = nextLine()
+		Run(ctx, price, "tea")
+		return nil
+	})
+	if expect(t, "unread", rep, "the task price "+place+" would be lost"); len(rep.Log) != 1 {
+		t.Error(rep.Log)
+	}
+	runs := 0
+	expect(t, "not deterministic", replyInBox(func(_ *Job, ctx *WorkflowContext) error {
+		started := Run(ctx, price, "tea")
+		if runs++; runs > 1 {
+			_, _ = started.Await(ctx)
+		}
+		return nil
+	}), "the task price (unknown) would be lost", `!"state"`)
 }
