@@ -6,6 +6,10 @@ foreach rule : ['layers', 'sizes', 'formatting', 'scripts', 'links', 'public_hea
 endforeach
 test('rule suites', python, args: ['-B', files('suites_test.py'), meson.project_build_root()],
   suite: ['rules', 'regular'], timeout: 120)
+if get_option('optimization') in ['2', '3'] and not get_option('b_lto')
+  test('rule prefetching', python, args: ['-B', files('prefetching.py'), kvs, core],
+    suite: ['rules', 'regular'])
+endif
 compile_headers = ['-B', files('headers.py'), cpp.cmd_array(), get_option('cpp_args')]
 test('rule headers', python, args: compile_headers, suite: ['rules', 'nightly'], timeout: 300)
 test('rule headers long', python, args: compile_headers, kwargs: long_test + {'timeout': 7200})

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "agents/kvs/key_table.hpp"
+#include "core/base/prefetch.hpp"
 
 namespace ovid::agents {
 namespace {
@@ -19,11 +20,9 @@ constexpr std::size_t kChildrenMax = 16;
 
 using KeyNodes = std::vector<KeyNode>;
 
-void prefetch_contents(const KeyNode& node) {
-  constexpr std::size_t kCacheLineBytes = 64;
+[[gnu::always_inline]] inline void prefetch_contents(const KeyNode& node) {
   const std::size_t size = node.is_branch ? node.children().size_bytes() : node.size;
-  for (std::size_t at = 0; at < std::min(size, kPageBytes); at += kCacheLineBytes)
-    __builtin_prefetch(static_cast<const char*>(node.owned.get()) + at);
+  base::prefetch(node.owned.get(), std::min(size, kPageBytes));
 }
 
 std::size_t child_index(const KeyNode& branch, std::uint32_t hash) {

@@ -6,6 +6,7 @@
 
 #include "agents/kvs/key_slot.hpp"
 #include "core/base/check.hpp"
+#include "core/base/prefetch.hpp"
 
 namespace ovid::agents {
 
@@ -25,8 +26,8 @@ const KeySlot* KeyTable::find_slot(std::size_t number) const {
 void KeyTable::prefetch(std::uint16_t soon, std::uint16_t later) const {
   if (blocks_.empty() || std::max(soon, later) >= agent::kHashSlots) return;
   if (const std::vector<KeySlot>& block = blocks_[later / kBlockSlots]; !block.empty()) {
-    __builtin_prefetch(&block[later % kBlockSlots].root());
-    __builtin_prefetch(&block[later % kBlockSlots].usage());
+    base::prefetch(&block[later % kBlockSlots].root());
+    base::prefetch(&block[later % kBlockSlots].usage());
   }
   if (const KeySlot* const slot = find_slot(soon)) slot->prefetch();
 }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "core/base/check.hpp"
+#include "core/base/prefetch.hpp"
 #include "core/link/told_records.hpp"
 #include "core/wire/hello.hpp"
 
@@ -221,9 +222,7 @@ bool Link::echoes_offer(const wire::Envelope& e) const {
 }
 
 void Link::expect() const {
-  constexpr std::size_t kLine = 64;
-  const char* first = reinterpret_cast<const char*>(this);
-  for (std::size_t at = 0; at < kHotBytes; at += kLine) __builtin_prefetch(first + at, 1);
+  base::prefetch<base::PrefetchFor::Writing>(this, kHotBytes);
 }
 
 void Link::frame(base::Time now, const wire::Envelope& envelope, std::string_view body) {

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "core/base/check.hpp"
+#include "core/base/prefetch.hpp"
 
 namespace ovid::table {
 namespace {
@@ -290,8 +291,7 @@ std::size_t Sequence::lower_bound(std::string_view key) const {
       rank += node->count;
   }
   // Each entry leads to the next, so its cache misses would otherwise come one after the other.
-  for (std::size_t offset = 0; offset < std::min(node->page.size(), kLeafBytesMax); offset += 64)
-    __builtin_prefetch(&node->page[offset]);
+  base::prefetch(node->page.data(), std::min(node->page.size(), kLeafBytesMax));
   const char* entry = node->page.data() + 1;
   while (entry != node->page.end() && read_entry(entry).key < key) ++rank;
   return rank;

@@ -4,6 +4,8 @@
 #include <cstring>
 #include <functional>
 
+#include "core/base/prefetch.hpp"
+
 namespace ovid::explore {
 namespace {
 
@@ -109,7 +111,7 @@ std::uint64_t StateSet::hash(std::string_view state) const {
   std::uint32_t skipped = 0;
   for (int i = 0; i < subsumed_bounds_; ++i) get(from, skipped);
   const std::uint64_t hash = std::hash<std::string_view>()({from, state.data() + state.size()});
-  __builtin_prefetch(&slots_[hash & (slots_.size() - 1)]);
+  base::prefetch(&slots_[hash & (slots_.size() - 1)]);
   return hash;
 }
 

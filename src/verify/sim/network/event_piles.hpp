@@ -8,6 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "core/base/prefetch.hpp"
+
 namespace ovid::sim {
 
 /// The memory of one owner's piles, in chunks that are reused. `Event` is a plain value.
@@ -36,7 +38,7 @@ class EventPiles {
   void take_all(Pile& pile, Take take) {
     Chunk* chunk = std::exchange(pile.newest_, nullptr);
     while (chunk) {
-      if (chunk->older) __builtin_prefetch(chunk->older);
+      if (chunk->older) base::prefetch(chunk->older);
       for (std::size_t i = 0; i < chunk->count; ++i) take(chunk->events[i]);
       Chunk* const older = chunk->older;
       chunk->older = std::exchange(free_, chunk);

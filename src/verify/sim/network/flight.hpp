@@ -9,6 +9,7 @@
 #include <memory>
 #include <vector>
 
+#include "core/base/prefetch.hpp"
 #include "core/wire/envelope.hpp"
 #include "ovid/base/bytes.hpp"
 #include "ovid/base/time.hpp"
@@ -47,9 +48,7 @@ class Flight {
   base::Time arrive_sooner(const std::vector<base::Time>& arrivals);
   /// The first packet will be taken soon. Only loads memory into the processor's caches.
   void expect() const {
-    if (!first_) return;
-    const char* first = reinterpret_cast<const char*>(first_);
-    for (std::size_t at = 0; at < sizeof(Slot); at += 64) __builtin_prefetch(first + at, 1);
+    if (first_) base::prefetch<base::PrefetchFor::Writing>(first_, sizeof(Slot));
   }
 
  private:

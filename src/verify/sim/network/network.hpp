@@ -23,6 +23,7 @@
 #include <vector>
 
 #include "core/base/fifo.hpp"
+#include "core/base/prefetch.hpp"
 #include "core/link/transport.hpp"
 #include "core/wire/envelope.hpp"
 #include "ovid/base/bytes.hpp"
@@ -160,7 +161,9 @@ class Network {
   /// Handles an Arrival, Outcome, Unreachable, Handshake, Reset, Room or Stray.
   void happen(const Event& event);
   /// The event will happen soon. Only loads memory into the processor's caches.
-  void expect(const Event& event) const { __builtin_prefetch(&at(event.a, event.b), 1); }
+  void expect(const Event& event) const {
+    base::prefetch<base::PrefetchFor::Writing>(&at(event.a, event.b));
+  }
 
  private:
   /// Greeting: the handshake of a poor path is on its way. Accepted: it waits for the process.
