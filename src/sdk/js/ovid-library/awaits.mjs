@@ -281,7 +281,9 @@ export class Thread {
     if (open && !open.isAwaited) {
       const hints =
         "write await before it, even after return, and use try in place of then and catch";
-      this.#fail(`uses ${this.named(open)} as a promise; ${hints}; to wait for several, ${COMBINE}`);
+      this.#fail(
+        `uses ${this.named(open)} as a promise; ${hints}; to wait for several, ${COMBINE}`,
+      );
     }
     if (end && isInstance(end.error, GaveUp)) {
       const hint = "the work may have happened, so the function must handle ovid.GaveUp";

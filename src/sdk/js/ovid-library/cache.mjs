@@ -3,8 +3,8 @@
 const ITEM_BYTES = 256; // A bound on the bookkeeping for one item.
 
 /**
- * Maps strings to values. A full cache evicts arbitrary items, because workflows take their steps in
- * turns, so that the oldest item is needed next.
+ * Maps strings to values. A full cache evicts arbitrary items, because workflows take their steps
+ * in turns, so that the oldest item is needed next.
  */
 export class Cache {
   bytes = 0; // A bound on the memory of all items.

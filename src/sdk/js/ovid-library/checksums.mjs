@@ -127,7 +127,13 @@ export class VerifiedArguments {
     const known = this.workflows.get(key) ?? { entries: new Map(), bytes: VERIFIED_ENTRY_BYTES };
     const bytes = VERIFIED_ENTRY_BYTES + 2 * name.length + 8 * args.length;
     known.bytes += bytes - (known.entries.get(position)?.bytes ?? 0);
-    known.entries.set(position, { name, sum, large, smallSum: checksumOfSmall(args, large), bytes });
+    known.entries.set(position, {
+      name,
+      sum,
+      large,
+      smallSum: checksumOfSmall(args, large),
+      bytes,
+    });
     this.workflows.delete(key); // `set` would leave it if it has grown too large.
     this.workflows.set(key, known, known.bytes);
   }

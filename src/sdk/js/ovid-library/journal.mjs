@@ -55,8 +55,8 @@ export const textOf = (value, isUnordered = false) =>
   specialTextOf(value, isUnordered) ?? JSON.stringify(value);
 
 /**
- * Returns undefined if the text is that of JSON.stringify, which is several times faster. That holds
- * for nearly all of a journal that this library has written.
+ * Returns undefined if the text is that of JSON.stringify, which is several times faster. That
+ * holds for nearly all of a journal that this library has written.
  */
 function specialTextOf(value, isUnordered) {
   if (!isObject(value)) return Object.is(value, -0) ? "-0.0" : undefined;
@@ -187,7 +187,9 @@ export class Journal {
   encode() {
     if (this.end) return textOf({ format: FORMAT, end: this.end });
     const { entries, text } = this.#prefix;
-    const journal = text ? [new Written(text), ...this.entries.slice(entries.length)] : this.entries;
+    const journal = text
+      ? [new Written(text), ...this.entries.slice(entries.length)]
+      : this.entries;
     return textOf({
       format: FORMAT,
       arguments: this.arguments,

@@ -48,8 +48,8 @@ function extended(prefix, journal) {
 }
 
 /**
- * Returns what JSON.parse makes of a state as `parsed`, and the `prefix` of its journal, whose entries
- * other steps share. `id` only tells where in the cache to look.
+ * Returns what JSON.parse makes of a state as `parsed`, and the `prefix` of its journal, whose
+ * entries other steps share. `id` only tells where in the cache to look.
  */
 export function parseState(id, state) {
   const start = state.indexOf(JOURNAL_START) + JOURNAL_START.length;
