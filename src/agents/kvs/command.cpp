@@ -173,6 +173,7 @@ std::optional<std::string> check_command(const Command* command, const Arguments
 }
 
 void include_key(std::optional<agent::SlotRange>& slots, std::string_view key) {
+  if (slots == agent::SlotRange{}) return;
   const auto own = agent::SlotRange::of_key(key);
   slots = slots.value_or(own) == own ? own : agent::SlotRange{};
 }

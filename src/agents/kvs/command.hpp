@@ -55,6 +55,9 @@ inline constexpr Flags kInternal = 16;
 /// Cannot fail once it has written, so it needs no undo log when it runs alone.
 inline constexpr Flags kNoUndo = 32;
 inline constexpr Flags kMayPublish = 64;
+/// A read of named keys whose work is about proportional to the sizes of its request and reply, and
+/// whose reply is the same inside a transaction. A gateway may send several of them as one.
+inline constexpr Flags kLookup = 128;
 
 struct Subcommand {
   std::string_view name;

@@ -168,9 +168,9 @@ void randomkey(const Arguments& /*args*/, Transaction& txn) {
 constexpr auto kRows = std::to_array<Command>({
     {"del", -2, kAllKeys, kWrite | kNoUndo, count_existing<true>},
     {"unlink", -2, kAllKeys, kWrite | kNoUndo, count_existing<true>},
-    {"exists", -2, kAllKeys, kRead, count_existing<false>},
+    {"exists", -2, kAllKeys, kLookup, count_existing<false>},
     {"touch", -2, kAllKeys, kRead, count_existing<false>},
-    {"type", 2, kOneKey, kRead, type},
+    {"type", 2, kOneKey, kLookup, type},
     {"rename", 3, kTwoKeys, kWrite, rename<true>},
     {"renamenx", 3, kTwoKeys, kWrite, rename<false>},
     {"move", 3, kOneKey, kWrite, move},

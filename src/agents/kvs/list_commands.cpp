@@ -222,10 +222,10 @@ constexpr auto kListCommands = std::to_array<Command>({
     {"linsert", 5, kOneKey, kWrite, run<linsert>},
     {"lrem", 4, kOneKey, kWrite, run<lrem>},
     {"ltrim", 4, kOneKey, kWrite, run<lrange<true>>},
-    {"lrange", 4, kOneKey, kRead, run<lrange<false>>},
-    {"lindex", 3, kOneKey, kRead, run<lindex>},
+    {"lrange", 4, kOneKey, kLookup, run<lrange<false>>},
+    {"lindex", 3, kOneKey, kLookup, run<lindex>},
     {"lpos", -3, kOneKey, kRead, run<lpos>},
-    {"llen", 2, kOneKey, kRead, run<on<reply_size, ValueType::List>>},
+    {"llen", 2, kOneKey, kLookup, run<on<reply_size, ValueType::List>>},
 });
 
 }  // namespace

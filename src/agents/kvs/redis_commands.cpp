@@ -52,6 +52,22 @@ bool are_unchanged(const std::vector<WatchedKey>& watched, Transaction& transact
   });
 }
 
+/// Overlaps the cache misses of a transaction's lookups, as a group does for a batch of calls.
+class KeyPrefetcher {
+ public:
+  explicit KeyPrefetcher(const KeyTable& table) : table_(table) {}
+
+  void expect(std::string_view key) {
+    const std::uint16_t slot = agent::hash_slot(key);
+    if (slot != latest_) table_.prefetch(latest_.value_or(slot), slot);
+    latest_ = slot;
+  }
+
+ private:
+  const KeyTable& table_;
+  std::optional<std::uint16_t> latest_;
+};
+
 /// Each shard has drawn one of its keys, or null.
 std::string merge_random_keys(const std::vector<std::string>& replies) {
   std::vector<std::string_view> keys;
@@ -166,12 +182,14 @@ std::string execute_redis(std::string_view message, Transaction& transaction) {
   const redis::Command* command = nullptr;
   std::size_t commands = 0;
   redis::Flags flags = 0;
+  KeyPrefetcher prefetcher(transaction.keyspace().table(envelope.database));
   for (std::string_view left = message; !left.empty() || (alone && commands == 0); ++commands) {
     if (!resp::take_command(left, args) || (alone && !left.empty()))
       return std::string(kNotOneRequest);
     command = redis::find_command(args[0], level);
     if (auto error = refusal_of(command, args, alone, level)) return *std::move(error);
     flags |= command->flags;
+    if (!alone && command->has(redis::kLookup)) prefetcher.expect(args[1]);
   }
   if ((flags & (redis::kWrite | redis::kLogged)) == 0) transaction.set_read_only();
   if (alone && (flags & redis::kNoUndo) != 0) transaction.disable_rollback();

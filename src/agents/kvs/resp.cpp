@@ -80,6 +80,27 @@ bool take_command(std::string_view& input, Arguments& arguments) {
   return true;
 }
 
+std::size_t value_size(std::string_view input) {
+  std::string_view rest = input;
+  for (std::size_t values = 1; values > 0; --values) {
+    if (rest.empty()) return 0;
+    const char type = rest.front();
+    const std::size_t number = take_number(rest, type);
+    if (number == kNoNumber) {
+      const std::size_t end = rest.find("\r\n");
+      if (end == std::string_view::npos) return 0;
+      rest.remove_prefix(end + 2);
+    } else if (type == '$') {
+      if (number > rest.size() || !has_line_end(rest, number)) return 0;
+      rest.remove_prefix(number + 2);
+    } else if (type == '*' || type == '~' || type == '%') {
+      if (number > rest.size()) return 0;
+      values += type == '%' ? 2 * number : number;
+    }
+  }
+  return input.size() - rest.size();
+}
+
 std::string header(char type, std::size_t number) {
   std::string text(header_size(number), '\0');
   write_header(text.data(), type, number);

@@ -36,6 +36,8 @@ bool is_one_of(std::string_view text, std::string_view keywords);
 std::optional<std::size_t> take_header(std::string_view& input, char type);
 /// Removes a non-empty array of bulk strings from the input. False if there is none.
 bool take_command(std::string_view& input, Arguments& arguments);
+/// Returns the size of the first value, in RESP2 or the RESP3 of the store. 0 if it is incomplete.
+std::size_t value_size(std::string_view input);
 
 std::string header(char type, std::size_t number);
 std::size_t header_size(std::size_t number);

@@ -336,7 +336,7 @@ Commands stream_commands() {
   static constexpr auto kRows = std::to_array<Command>({
       {"xadd", -5, kOneKey, kWrite, run<xadd>, kSince},
       {"xdel", -3, kOneKey, kWrite, run<xdel>, kSince},
-      {"xlen", 2, kOneKey, kRead, run<xlen>, kSince},
+      {"xlen", 2, kOneKey, kLookup, run<xlen>, kSince},
       {"xrange", -4, kOneKey, kRead, run<xrange<false>>, kSince},
       {"xread", -4, {.follow_streams = true}, kBlocking, run<xread<false>>, kSince},
       {"xreadgroup",

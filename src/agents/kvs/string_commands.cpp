@@ -315,7 +315,7 @@ constexpr Flags kOneWrite = kWrite | kNoUndo;
 constexpr KeySpec kPairs{1, -1, 2};
 
 constexpr auto kRows = std::to_array<Command>({
-    {"get", 2, kOneKey, kRead, get},
+    {"get", 2, kOneKey, kLookup, get},
     {"set", -3, kOneKey, kOneWrite, set},
     {"setnx", 3, kOneKey, kOneWrite, setnx},
     {"setex", 4, kOneKey, kOneWrite, setex<kSeconds>},
@@ -329,11 +329,11 @@ constexpr auto kRows = std::to_array<Command>({
     {"decrby", 3, kOneKey, kOneWrite, increment<-1>},
     {"incrbyfloat", 3, kOneKey, kWrite, incrbyfloat},
     {"append", 3, kOneKey, kOneWrite, append},
-    {"strlen", 2, kOneKey, kRead, length},
-    {"getrange", 4, kOneKey, kRead, getrange},
-    {"substr", 4, kOneKey, kRead, getrange},
+    {"strlen", 2, kOneKey, kLookup, length},
+    {"getrange", 4, kOneKey, kLookup, getrange},
+    {"substr", 4, kOneKey, kLookup, getrange},
     {"setrange", 4, kOneKey, kWrite, setrange},
-    {"mget", -2, kAllKeys, kRead, mget},
+    {"mget", -2, kAllKeys, kLookup, mget},
     {"mset", -3, kPairs, kWrite, mset<false>},
     {"msetnx", -3, kPairs, kWrite, mset<true>},
     {"lcs", -3, kTwoKeys, kRead, lcs},

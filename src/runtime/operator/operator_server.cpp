@@ -137,7 +137,8 @@ std::string OperatorServer::execute(const rpc::Status& status, const Sender&) {
   const Condition box = host_.condition();
   rpc::Status::Reply reply{supervisor_.layout(), supervisor_.refreshed_reports(), box.problems,
                            box.warnings};
-  for (const auto& [group, metrics] : supervisor_.metrics()) reply.reads[group] = metrics.reads;
+  reply.reads = supervisor_.joined_reads();
+  for (const auto& [group, metrics] : supervisor_.metrics()) reply.reads[group] += metrics.reads;
   if (host_.traffic) reply.traffic = host_.traffic();
   reply.workers = box.workers;
   reply.unusable_gateways = box.unusable_gateways;

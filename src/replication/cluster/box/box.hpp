@@ -37,6 +37,7 @@ class Box final : public Supervisor, private Context {
   Reports refreshed_reports() override;
   void request_progress() override;
   std::map<GroupId, GroupMetrics> metrics() const override;
+  std::map<GroupId, std::uint64_t> joined_reads() const override { return router_.joined_reads(); }
   Term* term(GroupId group) override { return replicas_.term(group); }
   bool drain() override;
   void shut_down(std::function<bool()> has_requests) override;

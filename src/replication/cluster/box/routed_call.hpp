@@ -12,6 +12,7 @@
 //   Downloading                            or further parts remain
 //   any other    Finished      finish()    it has a reply, is refused, or has timed out
 
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <memory_resource>
@@ -45,8 +46,11 @@ class RoutedCall {
     Result result;
   };
 
-  RoutedCall(std::pmr::string text, base::Time now) : request(std::move(text)), timer(now) {}
+  RoutedCall(std::pmr::string text, std::size_t count, base::Time now)
+      : request(std::move(text)), members(count), timer(now) {}
 
+  /// See Calls::call_joined.
+  bool is_joined() const { return members > 1; }
   bool is_waiting() const { return std::holds_alternative<Waiting>(state_); }
   /// Returns 0 in the other states.
   GroupId held_for() const {
@@ -79,13 +83,14 @@ class RoutedCall {
     base::check(!is_finished(), "a call ends once");
     if (result.outcome == Outcome::NotExecuted && parts && parts->has_replies())
       result.outcome = Outcome::Unknown;
-    if (result.outcome == Outcome::Unknown && scope && scope->read_only)
+    if (result.outcome == Outcome::Unknown && scope && scope->read_only && !is_joined())
       result.outcome = Outcome::NotExecuted;
     state_ = Finished{std::move(result)};
   }
   Result take_result() { return std::move(std::get<Finished>(state_).result); }
 
   std::pmr::string request;
+  std::size_t members;  ///< the client's requests that it stands for
   CallTimer timer;
   // From the first attempt to send it:
   std::optional<agent::Scope> scope{};

@@ -127,10 +127,19 @@ Result shutdown_result(const std::string& box, Outcome outcome) {
   return {outcome, "box " + box + " is shutting down"};
 }
 
-void Router::call(base::ClientId id, std::string_view request) {
+bool Router::can_join_reads(const std::string& agent) const {
+  // A recording is checked command by command. A simulated run must not depend on being traced.
+  if (box_.settings.trace && !box_.settings.observer) return false;
+  const Assignment owner = box_.latest.owner(agent, {});
+  if (owner.group == 0 || owner.slots != agent::SlotRange{} || owner.moving) return false;
+  const Kind* const kind = kind_of(agent);
+  return kind && kind->is_store;
+}
+
+void Router::call_joined(base::ClientId id, std::string_view request, std::size_t reads) {
   Client& client = clients_.at(id);
-  RoutedCall& call =
-      client.calls.emplace_back(std::pmr::string(request, memory_for(request.size())), box_.now());
+  RoutedCall& call = client.calls.emplace_back(
+      std::pmr::string(request, memory_for(request.size())), reads, box_.now());
   if (box_.settings.trace) trace(id, client, client.calls.size() - 1, nullptr);
   if (closed_)
     call.finish(shutdown_result(box_.settings.box, Outcome::NotExecuted));
@@ -156,7 +165,7 @@ void Router::disconnect(base::ClientId client) {
 void Router::trace(base::ClientId id, const Client& client, std::size_t position,
                    const Result* result) {
   using CallEvent = observe::AgentEvent::Kind;
-  if (const Kind* called = kind_of(client);
+  if (const Kind* called = kind_of(client.agent);
       called && called->is_internal(client.calls[position].request))
     return;
   const CallEvent kind = !result                               ? CallEvent::Invoke
@@ -185,8 +194,8 @@ Forwarder& Router::ensure_forwarder(GroupId group) {
       .first->second;
 }
 
-const Kind* Router::kind_of(const Client& client) const {
-  const auto spec = box_.latest.spec.agents.find(client.agent);
+const Kind* Router::kind_of(const std::string& agent) const {
+  const auto spec = box_.latest.spec.agents.find(agent);
   return spec == box_.latest.spec.agents.end() ? nullptr
                                                : box_.settings.find_kind(spec->second.type);
 }
@@ -196,8 +205,9 @@ void Router::review() {
   for (auto& [group, each] : forwarders_)
     box_.latest.groups.contains(group) ? each.review() : each.close();
   if (std::exchange(reviewed_, box_.latest.version) == box_.latest.version) return;
-  std::erase_if(forwarders_,
-                [&](const auto& each) { return !box_.latest.groups.contains(each.first); });
+  const auto is_gone = [&](const auto& each) { return !box_.latest.groups.contains(each.first); };
+  std::erase_if(forwarders_, is_gone);
+  std::erase_if(joined_reads_, is_gone);
   for (auto& [id, client] : clients_) {
     for (RoutedCall& call : client.calls)
       if (call.held_for() != 0) call.wait();  // Its slots may have moved.
@@ -276,7 +286,7 @@ void Router::release_held(GroupId group, Pacer& pacer) {
 
 void Router::dispatch(base::ClientId id, Client& client, GroupId turn) {
   if (client.order.is_behind(box_.latest.version)) return;
-  const Kind* kind = kind_of(client);
+  const Kind* kind = kind_of(client.agent);
   for (std::size_t i = 0; i < std::min(client.calls.size(), kClientWindow); ++i) {
     RoutedCall& call = client.calls[i];
     if (call.is_waiting()) {
@@ -309,13 +319,14 @@ void Router::send(Ticket ticket, Client& client, const Kind& kind, GroupId turn)
   RoutedCall& call = client.at(ticket);
   const Assignment owner = next_owner(client, call, kind);
   const bool is_part = owner.slots != call.scope->slots;
-  if (is_part && !call.parts)
+  // Most members of a joined call need not wait for a move.
+  if ((is_part && !call.parts) || (call.is_joined() && owner.moving))
     return call.finish(
         {Outcome::CrossShard, "the request spans several shards of " + client.agent});
   if (client.fail_fast.is_active(box_.now()) &&
       (!leader_of(box_.up, owner.group) ||
        client.fail_fast.is_stuck(owner.moving ? 0 : owner.group, box_.now()))) {
-    if (client.calls.size() > 1) client.fail_fast.extend(box_.now());
+    if (client.has_pipeline()) client.fail_fast.extend(box_.now());
     return call.finish(
         {Outcome::NotExecuted, unavailability(box_, owner.group, client.agent, busy_until_)});
   }
@@ -361,6 +372,9 @@ void Router::complete(Ticket ticket, Result result) {
   RoutedCall& call = client.at(ticket);
   mark_changed(ticket.first, client);
   if (call.forwarded()) client.order.remove(call.forwarded()->as_read);
+  if (call.is_joined() && call.forwarded() &&
+      (result.outcome == Outcome::Replied || result.outcome == Outcome::Parked))
+    joined_reads_[call.forwarded()->group] += call.members - 1;
   switch (result.outcome) {
     case Outcome::Redirected:
       call.redirected = client.order.routed();
@@ -388,7 +402,7 @@ void Router::complete(Ticket ticket, Result result) {
 void Router::complete_part(const Client& client, RoutedCall& call, std::string reply) {
   call.parts->add_reply(call.slots, std::move(reply));
   if (!call.parts->is_complete()) return call.wait();
-  const Kind* kind = kind_of(client);
+  const Kind* kind = kind_of(client.agent);
   if (!kind) return call.finish({Outcome::Unknown, unknown_agent(box_.latest, client.agent)});
   try {
     call.finish({Outcome::Replied, call.parts->merge(*kind, call.request)});
@@ -444,7 +458,7 @@ void Router::expire(Ticket ticket, Client& client, bool is_moving) {
   if (is_slow) client.progress_at = now;  // for the calls that wait behind this one
   const bool is_overdue = call.timer.is_overdue(now, timeout);
   if (is_silent && (!is_slow || is_overdue)) {
-    if (client.calls.size() > 1) client.fail_fast.extend(now);
+    if (client.has_pipeline()) client.fail_fast.extend(now);
     client.fail_fast.mark_stuck(group);
   }
   if (is_silent && !is_slow) {

@@ -40,7 +40,11 @@ class Router final : public Calls {
     const auto& calls = clients_.at(client).calls;
     return !calls.empty() && calls.back().forwarded() != nullptr;
   }
-  void call(base::ClientId client, std::string_view request) override;
+  void call(base::ClientId client, std::string_view request) override {
+    call_joined(client, request, 1);
+  }
+  bool can_join_reads(const std::string& agent) const override;
+  void call_joined(base::ClientId client, std::string_view request, std::size_t reads) override;
   base::ClientId listen(std::string agent, OnNotice on_notice) override;
   void watch(base::ClientId listener, std::uint16_t slot) override {
     listeners_.watch(listener, slot);
@@ -71,6 +75,8 @@ class Router final : public Calls {
   /// Whether no departing group has a call that an earlier layout has routed.
   bool drained() const;
   bool has_calls() const;
+  /// See Supervisor::joined_reads.
+  const std::map<GroupId, std::uint64_t>& joined_reads() const { return joined_reads_; }
   /// Fails the open calls and all later ones, because the box is about to exit.
   void close();
 
@@ -80,6 +86,7 @@ class Router final : public Calls {
   using Ticket = Forwarder::Ticket;
   struct Client {
     RoutedCall& at(Ticket ticket) { return calls[ticket.second - first]; }
+    bool has_pipeline() const { return calls.size() > 1 || calls.front().is_joined(); }
 
     std::string agent;
     std::shared_ptr<OnResult> on_result;
@@ -98,7 +105,7 @@ class Router final : public Calls {
   std::pmr::memory_resource* memory_for(std::size_t bytes);
   void mark_changed(base::ClientId id, Client& client);
   Forwarder::OnResult result_handler();
-  const Kind* kind_of(const Client& client) const;
+  const Kind* kind_of(const std::string& agent) const;
 
   /// With `turn`, the first waiting call may go to that group without being held.
   void dispatch(base::ClientId id, Client& client, GroupId turn = 0);
@@ -124,6 +131,7 @@ class Router final : public Calls {
   std::map<base::ClientId, Client> clients_;
   std::vector<base::ClientId> changed_;
   std::map<GroupId, Forwarder> forwarders_;
+  std::map<GroupId, std::uint64_t> joined_reads_;
   ReplyDownloads downloads_{box_, result_handler()};
   Listeners listeners_{box_};
   std::uint64_t last_client_ = 0;

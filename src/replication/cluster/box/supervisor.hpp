@@ -41,6 +41,9 @@ class Supervisor : public agent::Agent {
   /// Asks the peers for the counters that their reports have left out.
   virtual void request_progress() = 0;
   virtual std::map<GroupId, GroupMetrics> metrics() const = 0;
+  /// Returns the reads of this box's clients that GroupMetrics::reads of the leader lacks, because
+  /// it counts a joined call once.
+  virtual std::map<GroupId, std::uint64_t> joined_reads() const = 0;
   /// For the simulator. Null unless the group's leader is here.
   virtual Term* term(GroupId group) = 0;
 

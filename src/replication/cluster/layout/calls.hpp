@@ -89,6 +89,13 @@ class Calls {
   /// Executes at most once, and after the client's earlier calls on the same slots. Requests and
   /// replies have at most agent::kContentsBytesMax bytes, but see agent::kLargeReplyBytesMax.
   virtual void call(base::ClientId client, std::string_view request) = 0;
+  /// Returns whether call_joined() is worth trying. It takes a store with all slots in one shard.
+  virtual bool can_join_reads(const std::string& /*agent*/) const { return false; }
+  /// Like call(), for a read-only request that stands for so many pipelined ones. If the outcome is
+  /// NotExecuted, each of them would have had it. After any other failure, they may succeed alone.
+  virtual void call_joined(base::ClientId client, std::string_view request, std::size_t /*reads*/) {
+    call(client, request);
+  }
   /// Until disconnect(), delivers each notice at most once, and those of a shard in order.
   virtual base::ClientId listen(std::string agent, OnNotice on_notice) = 0;
   /// A listener can rely only on the notices of the slots that it watches. For each step after this

@@ -15,6 +15,34 @@
 
 namespace ovid::gateways {
 
+/// Counts the requests that have no result yet.
+class CallWindow {
+ public:
+  bool has_room() const { return open_.size() < size_ && bytes_ < kWindowBytes; }
+  std::size_t bytes() const { return bytes_; }
+
+  void open(std::size_t request_bytes) {
+    open_.push_back(request_bytes);
+    bytes_ += request_bytes;
+  }
+  /// The oldest request has a result of this size.
+  void close(std::size_t result_bytes) {
+    bytes_ -= open_.pop_front();
+    size_ = std::min({2 * size_, cluster::kClientWindow, 1 + kWindowBytes / (result_bytes + 1)});
+  }
+  void clear() {
+    open_.clear();
+    bytes_ = 0;
+  }
+
+ private:
+  static constexpr std::size_t kWindowBytes = std::size_t{1} << 20;
+
+  base::Fifo<std::size_t> open_;  // the sizes of the requests
+  std::size_t bytes_ = 0;
+  std::size_t size_ = 4;
+};
+
 /// Connects at the first call, and disconnects when it is destroyed.
 class Caller {
  public:
@@ -32,30 +60,25 @@ class Caller {
   void abandon() {
     if (client_) calls_.disconnect(*client_);
     client_.reset();
-    open_.clear();
-    open_bytes_ = 0;
+    window_.clear();
   }
 
-  bool has_room() const { return open_.size() < window_ && open_bytes_ < kWindowBytes; }
+  bool has_room() const { return window_.has_room(); }
   /// The box holds a copy of each open request.
-  std::size_t open_bytes() const { return open_bytes_; }
+  std::size_t open_bytes() const { return window_.bytes(); }
 
-  void call(std::string_view request) {
+  /// With several `reads`, see Calls::call_joined.
+  void call(std::string_view request, std::size_t reads = 1) {
     if (!client_)
       client_ = calls_.connect(
           agent_, [this](cluster::Result result) { complete(std::move(result)); }, timeout_);
-    open_.push_back(request.size());
-    open_bytes_ += request.size();
-    calls_.call(*client_, request);
+    window_.open(request.size());
+    reads > 1 ? calls_.call_joined(*client_, request, reads) : calls_.call(*client_, request);
   }
 
  private:
-  static constexpr std::size_t kWindowBytes = std::size_t{1} << 20;
-
   void complete(cluster::Result result) {
-    open_bytes_ -= open_.pop_front();
-    window_ = std::min(
-        {2 * window_, cluster::kClientWindow, 1 + kWindowBytes / (result.text.size() + 1)});
+    window_.close(result.text.size());
     on_result_(std::move(result));
   }
 
@@ -64,9 +87,7 @@ class Caller {
   const cluster::Calls::OnResult on_result_;
   const base::Duration timeout_;
   std::optional<base::ClientId> client_;
-  base::Fifo<std::size_t> open_;  // the sizes of the requests
-  std::size_t open_bytes_ = 0;
-  std::size_t window_ = 4;
+  CallWindow window_;
 };
 
 }  // namespace ovid::gateways

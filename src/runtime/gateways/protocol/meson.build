@@ -3,6 +3,7 @@ gateways_protocol_files = files(
   'connection_commands.cpp',
   'connection_lifecycle.cpp',
   'gateway_commands.cpp',
+  'joining_caller.cpp',
   'resp_dispatch.cpp',
   'resp_parser.cpp',
   'resp_server.cpp',

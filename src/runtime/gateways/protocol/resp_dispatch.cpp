@@ -217,7 +217,8 @@ void RespSession::submit(const agents::redis::Command* command, std::string_view
   if (command->has(redis::kBlocking) &&
       (!command->keys.follow_streams || redis::find_read_option(args, "block") != 0))
     return begin_pop(*command, args);
-  if (!server_.settings.splits_commands || !split(*command, args)) call(text, {.writes = writes});
+  if (!server_.settings.splits_commands || !split(*command, args))
+    call(text, {.writes = writes, .is_lookup = command->has(redis::kLookup)});
 }
 
 bool RespSession::split(const agents::redis::Command& command, const resp::Arguments& args) {

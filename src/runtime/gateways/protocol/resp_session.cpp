@@ -278,6 +278,7 @@ void RespSession::run(bool has_more_input) {
     }
   }
   input_.consume(input_.view().size() - input.size());
+  caller_.flush();
   if (!has_more_input) end_input_if_retired();
 }
 
@@ -295,9 +296,9 @@ void RespSession::call(std::string_view commands, OpenCall open, const Watched* 
     return reply(
         resp::error(fmt::format("ERR request exceeds the limit of {} bytes", kRequestBytesMax)));
   if (open.purpose != Purpose::Reply && open.purpose != Purpose::Part) pace_ = Pace::Exclusive;
+  const bool is_lookup = open.is_lookup;
   open_.push_back(std::move(open));
-  std::string request = agents::encode_envelope(envelope);
-  caller_.call(request.empty() ? commands : request.append(commands));
+  caller_.call(agents::encode_envelope(envelope), commands, is_lookup);
 }
 
 void RespSession::complete(cluster::Result result) {

@@ -24,9 +24,9 @@
 #include <variant>
 #include <vector>
 
-#include "runtime/gateways/protocol/caller.hpp"
 #include "runtime/gateways/protocol/connection_commands.hpp"
 #include "runtime/gateways/protocol/gateway_commands.hpp"
+#include "runtime/gateways/protocol/joining_caller.hpp"
 #include "runtime/gateways/protocol/resp_parser.hpp"
 #include "runtime/gateways/protocol/split_command.hpp"
 
@@ -101,6 +101,7 @@ class RespSession final : public StreamSession, private RespClient {
   struct OpenCall {
     Purpose purpose = Purpose::Reply;
     bool writes = false;
+    bool is_lookup = false;
     std::size_t queued = 0;     // the commands of a transaction
     std::string followed_by{};  // the gateway's own replies to later commands
   };
@@ -238,7 +239,7 @@ class RespSession final : public StreamSession, private RespClient {
   Subscribed subscribed_;
   const base::Time connected_at_ = server_.now();
   base::Time active_at_ = connected_at_;
-  Caller caller_;
+  JoiningCaller caller_;
 };
 
 }  // namespace ovid::gateways

@@ -4,7 +4,9 @@ import resource
 import shutil
 import socket
 import subprocess
+import threading
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 from support import TIMEOUT, isolate, python_with, wait_until
 from support.configurations import store_service
@@ -195,6 +197,43 @@ class OtherGrids(unittest.TestCase):
             self.assertRegex(str(replies[0]), "^NOTEXECUTED")
             for probe in probes.values():
                 self.assertEqual(probe("GET", healthy), "100")
+
+    def test_pipelined_reads_may_together_exceed_the_limit_on_a_reply(self):
+        with Service(store_service()) as service:
+            service.start_all()
+            large = "x" * MIB
+            for box, count in (("a", 64), ("b", 3)):
+                client = service.redis(box)
+                client("SET", "k", large)
+                self.assertEqual(client.pipeline([["STRLEN", "k"]] * 64), [MIB] * 64)
+                client.send(*[["GET", "k"]] * count)
+                client.send(["SET", "k", "later"])
+                for _ in range(count):
+                    self.assertTrue(client.receive() == large)
+                self.assertEqual(client.receive(), "OK")
+
+    def test_pipelined_reads_keep_their_order_while_the_shards_change(self):
+        keys = [f"k{i}" for i in range(16)]
+
+        def count(client, stop):
+            value = 0
+            while not stop.is_set():
+                client.send(*[["GET", key] for key in keys])
+                client.send(*[["INCR", key] for key in keys])
+                self.assertEqual([int(client.receive() or 0) for _ in keys * 2],
+                                 [value] * len(keys) + [value + 1] * len(keys))
+                value += 1
+
+        with Service(store_service()) as service, ThreadPoolExecutor() as pool:
+            service.start_all()
+            counting = pool.submit(count, service.redis("b"), stop := threading.Event())
+            try:
+                for shards in (2, 1):
+                    service.configure(store_service(shards=shards))
+                    service.check("apply", service.file, "--yes")
+            finally:
+                stop.set()
+            counting.result()
 
     def test_shards(self):
         with Service(store_service(shards=3)) as service:

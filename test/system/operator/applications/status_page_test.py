@@ -90,6 +90,17 @@ def test_the_server_answers_only_its_page_and_needs_no_grid(service):
     assert server.returncode == 0
 
 
+def test_the_rate_of_reads_counts_each_command_of_a_pipeline(service):
+    service.configure(store_service())
+    service.start_all()
+    address = serve(service)
+    next_view(address)
+    for box in "ab":
+        assert service.redis(box).pipeline([("get", "k")] * 1000) == [None] * 1000
+    next_view(address)
+    assert measured(address, "reads") == pytest.approx(2000, rel=0.25)
+
+
 def check_a_large_grid(page):
     """The page must have lost contact, or a survey would replace the grid."""
     page.run(ENLARGE)

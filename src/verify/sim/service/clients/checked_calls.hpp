@@ -37,14 +37,16 @@ class CheckedCalls final : public cluster::Calls {
                          base::Duration /*timeout*/) override {
     Connection& connection = connections_.emplace_back(Connection{agent});
     const auto complete = [this, &connection, then = std::move(on_result)](cluster::Result result) {
-      const auto& [request, called] = connection.requests.front();
+      const auto& [request, called, is_joined] = connection.requests.front();
       run_.groups.returned(connection.agent, request, result);
-      progress_.returned(box_, connection.agent, called, result);
+      if (!is_joined || result.outcome != cluster::Outcome::CrossShard)
+        progress_.returned(box_, connection.agent, called, result);
       if (box_.stopping_since && called < *box_.stopping_since &&
           result.outcome != cluster::Outcome::Replied &&
           result == cluster::shutdown_result(box_.name, result.outcome) &&
           is_checked_store(run_, run_.id_of(connection.agent)))
         ++box_.calls_cut_short;
+      if (is_joined) disturb_joined(result);
       --box_.open_calls;
       connection.requests.pop_front();
       then(std::move(result));
@@ -56,11 +58,17 @@ class CheckedCalls final : public cluster::Calls {
   }
 
   void call(base::ClientId client, std::string_view request) override {
+    call_joined(client, request, 1);
+  }
+  bool can_join_reads(const std::string& agent) const override {
+    return calls_.can_join_reads(agent);
+  }
+  void call_joined(base::ClientId client, std::string_view request, std::size_t reads) override {
     Connection& connection = *by_client_.at(client.value);
-    connection.requests.emplace_back(request, run_.world().now());
+    connection.requests.emplace_back(std::string(request), run_.world().now(), reads > 1);
     run_.groups.called(connection.agent, std::string(request));
     ++box_.open_calls;
-    calls_.call(client, request);
+    calls_.call_joined(client, request, reads);
   }
 
   base::ClientId listen(std::string agent, OnNotice on_notice) override {
@@ -82,7 +90,7 @@ class CheckedCalls final : public cluster::Calls {
   bool has_open_call(std::string_view text) const {
     return std::ranges::any_of(connections_, [&](const Connection& each) {
       return std::ranges::any_of(each.requests, [&](const auto& request) {
-        return request.first.find(text) != std::string::npos;
+        return request.text.find(text) != std::string::npos;
       });
     });
   }
@@ -95,10 +103,24 @@ class CheckedCalls final : public cluster::Calls {
  private:
   static constexpr base::Duration kTimeout = std::chrono::seconds(3);
 
+  struct OpenRequest {
+    std::string text;
+    base::Time called;
+    bool is_joined;
+  };
   struct Connection {
     std::string agent;
-    std::deque<std::pair<std::string, base::Time>> requests{};  // open ones, and their times
+    std::deque<OpenRequest> requests{};
   };
+
+  /// Loses every third reply, because no simulated one is large enough to be lost in transit.
+  void disturb_joined(cluster::Result& result) {
+    if (result.outcome == cluster::Outcome::CrossShard)
+      ++run_.coverage.states["joined Redis reads separated by a change"];
+    if (result.outcome != cluster::Outcome::Replied) return;
+    ++run_.coverage.states["Redis reads joined"];
+    if (++joined_replies_ % 3 == 0) result = {cluster::Outcome::Unknown, "the reply was lost"};
+  }
 
   ServiceRun& run_;
   SimulatedBox& box_;
@@ -107,6 +129,7 @@ class CheckedCalls final : public cluster::Calls {
   const std::function<void()> after_result_;
   std::deque<Connection> connections_;
   std::map<std::uint64_t, Connection*> by_client_;
+  std::uint64_t joined_replies_ = 0;
   bool detached_ = false;
 };
 

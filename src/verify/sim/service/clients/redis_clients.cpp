@@ -67,23 +67,6 @@ struct RedisStore {
   std::map<std::uint64_t, std::int64_t> restores;  // by token: the moment of the first attempt
 };
 
-/// The size of the first reply; 0 if it is incomplete.
-std::size_t reply_size(std::string_view output) {
-  std::string_view rest = output;
-  for (std::size_t elements = 1; elements > 0; --elements) {
-    const std::size_t line = rest.find("\r\n");
-    if (line == std::string_view::npos) return 0;
-    std::string_view header = rest;
-    elements += resp::take_header(header, '*').value_or(0);
-    header = rest;
-    const auto bulk = resp::take_header(header, '$');
-    const std::size_t size = line + 2 + (bulk ? *bulk + 2 : 0);
-    if (size > rest.size()) return 0;
-    rest.remove_prefix(size);
-  }
-  return output.size() - rest.size();
-}
-
 /// The code of an error, or of the first element of an array that is one; otherwise empty.
 std::string_view error_code(std::string_view reply) {
   if (reply.starts_with('*')) reply.remove_prefix(reply.find('\n') + 1);
@@ -154,6 +137,7 @@ class RedisClient final : public Client {
   }
 
   void send_pipeline() {
+    if (!watched_ && one_in(6)) send_lookups();
     if (watched_) send_transaction(*watched_);
     for (std::uint64_t left = one_in(2) ? 1 : 1 + context_.random(one_in(8) ? 12 : 4); left > 0;
          --left) {
@@ -165,6 +149,16 @@ class RedisClient final : public Client {
       else
         send_alone(tag, draw_command(tag, wall_time()));
     }
+  }
+
+  /// The gateway joins them, because the rest of the pipeline arrives only afterwards.
+  void send_lookups() {
+    for (std::uint64_t left = 2 + context_.random(3); left > 0; --left) {
+      Tag& tag = store_.choose(context_.random);
+      send_alone(tag, tag.keys.read(context_.random(3)));
+    }
+    sendable_ = unsent_.size();
+    exchange();
   }
 
   void send_alone(Tag& tag, const RedisCommand& command) {
@@ -217,7 +211,7 @@ class RedisClient final : public Client {
       }
       for (; session_->can_run(); progress = true) session_->run();
       for (;; progress = true) {
-        const std::size_t size = reply_size(session_->output());
+        const std::size_t size = resp::value_size(session_->output());
         if (size == 0) break;
         receive(std::string(session_->output().substr(0, size)));
         session_->sent(size);

@@ -104,10 +104,14 @@ RedisCommand RedisKeys::draw_command(const app::WorkloadContext& context,
   return std::move(all[random(all.size())]);
 }
 
+RedisCommand RedisKeys::read(std::uint64_t index) const {
+  return read_whole(type, key(index));
+}
+
 RedisCommands RedisKeys::read_all() const {
   RedisCommands reads;
   for (std::uint64_t index = 0; index < 3; ++index) {
-    reads.push_back(read_whole(type, key(index)));
+    reads.push_back(read(index));
     if (has_deadlines) reads.push_back({"PTTL", key(index)});
   }
   return reads;

@@ -23,6 +23,7 @@ struct RedisKeys {
   /// `now` is what a correct wall clock shows; nullopt inside a transaction.
   RedisCommand draw_command(const app::WorkloadContext& context, std::optional<base::Duration> now,
                             bool with_scripts) const;
+  RedisCommand read(std::uint64_t index) const;
   /// Commands that show all that the keys hold.
   std::vector<RedisCommand> read_all() const;
   /// Commands that give empty keys what they hold in this store.
