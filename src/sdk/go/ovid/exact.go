@@ -78,10 +78,10 @@ func (c *codec) decodeExact(raw string, v reflect.Value) (err error) {
 		} else {
 			err = json.Unmarshal([]byte(raw), target)
 		}
-	case *json.RawMessage:
-		*target = json.RawMessage(raw)
 	case *big.Int:
 		err = target.UnmarshalJSON([]byte(strings.Trim(raw, `"`)))
+	case json.Unmarshaler: // encoding/json would check the text again.
+		err = target.UnmarshalJSON([]byte(raw))
 	default:
 		err = json.Unmarshal([]byte(raw), target)
 	}
