@@ -20,14 +20,22 @@ class Worker(contextlib.ExitStack):
             ["sh", "-c", 'exec "$@" 3<&0 </dev/null', "sh", sys.executable, "-P", "-m",
              "ovid._worker", directory, "app"], stdin=theirs)).kill)
         theirs.close()
-        self._count, self._replies = 0, {}
+        self._count, self._replies, self._held = 0, {}, None
         self.hello = self.ask("hello", **{"role": "tasks", "features": FEATURES, **hello})
 
     def send(self, kind, **fields):
         self._count += 1
         line = json.dumps({"id": self._count, "type": kind, **fields})
-        self._socket.sendall(f"{line}\n".encode())
+        (self._socket.sendall if self._held is None else self._held.extend)(f"{line}\n".encode())
         return self._count
+
+    @contextlib.contextmanager
+    def together(self):
+        """Sends the requests with one write."""
+        held = self._held = bytearray()
+        yield
+        self._held = None
+        self._socket.sendall(held)
 
     def reply(self, number):
         while number not in self._replies:

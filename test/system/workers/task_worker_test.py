@@ -219,6 +219,26 @@ def test_a_ping_waits_for_a_task_that_blocks_the_event_loop(worker):
     assert worker.ask("ping") == {} and worker.value("notes[-1]") == "unblocked"
 
 
+def test_an_attempt_replies_before_the_next_one_can_end_the_worker(tmp_path):
+    write(tmp_path, {"app.py": APP})
+    with Worker(tmp_path) as worker:
+        with worker.together():
+            first, _ = (worker.start(code, "coroutine") for code in ("7", "os._exit(1)"))
+        assert worker.reply(first) == {"result": "7"}
+
+
+def test_attempts_that_arrive_together_stay_apart(worker):
+    worker.value("notes.append(__import__('contextvars').ContextVar('own', default='unset'))")
+    with worker.together():
+        attempts = [worker.start(*each) for each in [
+            ("notes[-1].set('set') and 1", "coroutine"), ("notes[-1].get()", "coroutine"),
+            ("asyncio.sleep(600)", "brief"), ("asyncio.sleep(600)", "coroutine", "doomed")]]
+        cancel = worker.send("cancel", task_id="doomed")
+    _, unset, late, doomed = map(worker.reply, attempts)
+    assert unset == {"result": '"unset"'} and worker.reply(cancel) == {}
+    assert "timed out after 0.05 s" in late["error"] and "CancelledError" in doomed["error"]
+
+
 OLD, NEW = "EDITION = 'old'", "EDITION = 'new'"
 
 

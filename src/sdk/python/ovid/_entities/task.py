@@ -165,7 +165,7 @@ class TaskFunction(Generic[P, R]):
                  uses: tuple[Outside, ...] | None) -> None:
         functools.update_wrapper(self, function)
         self.name: str = function.__name__
-        self.function = function
+        self.function, self.is_async = function, inspect.iscoroutinefunction(function)
         self.timeout, self.fake, self.concurrency = timeout, fake, concurrency
         self.attempts, self.uses = attempts, uses
         self.give_up_after_ns = None if give_up_after is None else round(give_up_after * 10**9)

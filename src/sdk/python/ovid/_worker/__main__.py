@@ -7,6 +7,7 @@ import atexit
 import contextvars
 import faulthandler
 import functools
+import io
 import json
 import os
 import select
@@ -28,6 +29,7 @@ from .._base.features import Features
 from .._base.importing import LoadError
 from .._entities.event_loop import SharedLoop
 from .._testing import launch
+from .._values.conversion import _json_writer
 from .failure_reporter import FailureReporter, is_reporting
 from .handler_worker import HandlerWorker
 from .previous_imports import PreviousImports
@@ -38,6 +40,7 @@ _DESCRIPTOR = 3
 _LAST_REQUESTS_SECONDS = 0.25
 _ERRORS = "surrogateescape"  # A client's arguments arrive as it has sent them, even if not UTF-8.
 _parse = json.JSONDecoder().raw_decode
+_to_line = _json_writer(ensure_ascii=False)
 
 
 def _send(box: socket.socket, line: bytes) -> None:
@@ -47,12 +50,27 @@ def _send(box: socket.socket, line: bytes) -> None:
         pass  # The next read finds the socket closed.
 
 
+class _Input(io.RawIOBase):
+    """Calls `before_read` whenever the lines that have arrived together are used up."""
+
+    def __init__(self, box: socket.socket) -> None:
+        self._box = box
+        self.before_read: Callable[[], None] = lambda: None
+
+    def readable(self) -> bool:
+        return True
+
+    def readinto(self, buffer: Any) -> int:
+        self.before_read()
+        return self._box.recv_into(buffer)
+
+
 class _Requests:
     """What the box sends. Only the main thread uses it."""
 
     def __init__(self, box: socket.socket) -> None:
-        self._box = box
-        self._file = box.makefile("rb", buffering=2**16)
+        self._box, self.input = box, _Input(box)
+        self._file = io.BufferedReader(self.input, 2**16)
         self._lines = iter(self._read_line, b"")
         self.exit: Callable[[], NoReturn] = functools.partial(os._exit, 0)
         self._kept: deque[dict[str, Any]] = deque()  # They have arrived before an answer.
@@ -100,7 +118,7 @@ class _Worker:
         self._failures = FailureReporter(application, loop)
         self._tasks = TaskWorker(application, self._features, self._reply, loop, self._failures)
         self._sending, self._exiting = threading.Lock(), threading.Lock()
-        requests.exit = self._exit
+        requests.exit, requests.input.before_read = self._exit, self._tasks.flush
 
     def serve(self) -> NoReturn:
         """Exits when the box has closed the socket."""
@@ -169,7 +187,7 @@ class _Worker:
                     runs_exit_handlers=True, reports_failures=is_reporting(), **self._description)
 
     def _reply(self, request: dict[str, Any], /, **fields: object) -> None:
-        line = json.dumps({"id": request["id"], **fields}, ensure_ascii=False) + "\n"
+        line = _to_line({"id": request["id"], **fields}) + "\n"
         with self._sending:
             _send(self._box, line.encode(errors="replace"))
 

@@ -3,7 +3,6 @@ import contextlib
 import contextvars
 import dataclasses
 import functools
-import inspect
 import json
 import math
 import os
@@ -47,13 +46,9 @@ class _Attempt:
     context: contextvars.Context = dataclasses.field(default_factory=contextvars.copy_context)
     is_reported = False
 
-    def keep_context(self, stack: contextlib.ExitStack | contextlib.AsyncExitStack) -> None:
-        """Copies the context variables for failure hooks: now, and before wrappers reset them."""
-        def copy() -> None:
-            self.context = contextvars.copy_context()
-
-        copy()
-        stack.callback(copy)
+    def keep_context(self) -> None:
+        """Copies the context variables for failure hooks, before the wrappers reset them."""
+        self.context = contextvars.copy_context()
 
     def timeout_error(self, cause: BaseException | None) -> TimeoutError:
         """The error's traceback shows where the attempt's thread is now."""
@@ -70,17 +65,23 @@ class _Attempt:
 
 
 async def _wrapped(attempt: _Attempt, around: list[Wrapper], call: Callable[[], Any]) -> Any:
-    async with contextlib.AsyncExitStack() as stack:
-        for wrapper in around:
-            await wrapper.enter_async(attempt.task, stack)
-        attempt.keep_context(stack)
+    if around:  # A stack takes longer than a short task does.
+        async with contextlib.AsyncExitStack() as stack:
+            for wrapper in around:
+                await wrapper.enter_async(attempt.task, stack)
+            return await _wrapped(attempt, [], call)
+    attempt.keep_context()
+    try:
         return await call()
+    finally:
+        attempt.keep_context()
 
 
 class TaskWorker:
     """Runs each plain task in a thread of its own, and all coroutines on one event loop.
 
-    The public methods never block. Any thread may call `reply`.
+    The public methods never block. Any thread may call `reply`. The thread that calls `start` must
+    call `flush` before it waits for further requests.
     """
 
     def __init__(self, application: Application, features: Features,
@@ -91,6 +92,7 @@ class TaskWorker:
         self._lock = threading.Lock()  # It guards the next two, which are by the task's id.
         self._running: dict[str, list[_Attempt]] = {}
         self._postponed: dict[str, OtherCode] = {}
+        self._unstarted: list[_Attempt] = []  # They wait for `flush`.
 
     def watch(self) -> None:
         """Starts a thread that reports the timeouts of attempts that do not end."""
@@ -117,19 +119,33 @@ class TaskWorker:
             obstacle = self._postponed.pop(attempt.task.id, None)
         if obstacle and obstacle.persists():  # It would only repeat what precedes its import.
             return self._fail(attempt, obstacle)
+        if declared and declared.is_async:
+            return self._unstarted.append(attempt)
+        self.flush()
         try:
-            if declared and inspect.iscoroutinefunction(declared.function):
-                self._loop.call(lambda: self._await(
-                    attempt, _wrapped(attempt, wrappers, lambda: self._call(attempt))))
-            else:
-                attempt.thread = threading.Thread(target=self._run, args=(attempt,),
-                                                  name=request["name"])
-                attempt.thread.start()
-        except Exception as error:  # The process is short of threads, descriptors or memory.
-            end = TaskEnd.INTERRUPTED if self._features.names else TaskEnd.FAILED
-            self._finish(attempt, TaskResult(end, f"not run: {error}"))
+            attempt.thread = threading.Thread(target=self._run, args=(attempt,),
+                                              name=request["name"])
+            attempt.thread.start()
+        except Exception as error:
+            self._give_back(attempt, error)
+
+    def flush(self) -> None:
+        """Starts the latest async attempts. It wakes the event loop once for all of them."""
+        if attempts := self._unstarted:
+            self._unstarted = []
+            try:
+                self._loop.call(self._begin, attempts)
+            except Exception as error:
+                for each in attempts:
+                    self._give_back(each, error)
+
+    def _give_back(self, attempt: _Attempt, error: Exception) -> None:
+        """Ends an attempt for which the process is short of threads, descriptors or memory."""
+        end = TaskEnd.INTERRUPTED if self._features.names else TaskEnd.FAILED
+        self._finish(attempt, TaskResult(end, f"not run: {error}"))
 
     def cancel(self, request: dict[str, Any]) -> None:
+        self.flush()
         with self._lock:
             attempts = [each for each in self._running.get(request["task_id"], ())
                         if not each.task.cancelled]
@@ -144,6 +160,7 @@ class TaskWorker:
 
     def ping(self, request: dict[str, Any]) -> None:
         """The reply passes through the event loop, so the box notices a task that blocks it."""
+        self.flush()
         if self._loop.is_started:
             self._loop.call(self._reply, request)
         else:
@@ -166,7 +183,8 @@ class TaskWorker:
             with contextlib.ExitStack() as stack:
                 for wrapper in (plain := [each for each in wrappers if not each.is_async]):
                     wrapper.enter(attempt.task, stack)
-                attempt.keep_context(stack)
+                attempt.keep_context()
+                stack.callback(attempt.keep_context)
                 value = self._call(attempt)
                 if issubclass(type(value), Awaitable):
                     rest = _wrapped(attempt, [each for each in wrappers if each.is_async],
@@ -180,8 +198,13 @@ class TaskWorker:
             return self._fail(attempt, error)
         self._return(attempt, value)
 
+    def _begin(self, attempts: list[_Attempt]) -> None:
+        for each in attempts:
+            self._await(each, _wrapped(each, wrappers, functools.partial(self._call, each)))
+
     def _await(self, attempt: _Attempt, coroutine: Coroutine[Any, Any, object],
                on_done: "Callable[[Future[object]], None] | None" = None) -> None:
+        """An attempt that never suspends needs no timer, and replies before the next begins."""
         import asyncio
 
         def finish(future: "Future[object]") -> None:
@@ -191,11 +214,17 @@ class TaskWorker:
                 return self._fail(attempt, error)
             self._return(attempt, value)
 
+        def follow() -> None:
+            if future.done():
+                return (on_done or finish)(future)
+            timer = loop.call_at(begun + timeout, future.cancel, f"timed out after {timeout:g} s")
+            future.add_done_callback(lambda _: timer.cancel())
+            future.add_done_callback(on_done or finish)
+
         loop, timeout = asyncio.get_running_loop(), attempt.task.timeout
+        begun = loop.time()
         attempt.future = future = loop.create_task(coroutine)
-        timer = loop.call_later(timeout, future.cancel, f"timed out after {timeout:g} s")
-        future.add_done_callback(lambda _: timer.cancel())
-        future.add_done_callback(on_done or finish)
+        loop.call_soon(follow)
         if attempt.task.cancelled:
             future.cancel("the task was cancelled")
 
