@@ -5,6 +5,7 @@ import contextvars
 import dataclasses
 import datetime
 import decimal
+import gc
 import json
 import os
 import re
@@ -12,6 +13,7 @@ import shutil
 import subprocess
 import sys
 import textwrap
+import tracemalloc
 from zoneinfo import ZoneInfo
 
 import ovid
@@ -19,6 +21,8 @@ import pytest
 from ovid._applications.application import Application
 from ovid._base.importing import LoadError
 from ovid._native import End
+from ovid._workflows import journal_text
+from ovid._workflows.cache import Cache
 from support import ROOT, TIMEOUT
 
 BERLIN = ZoneInfo("Europe/Berlin")
@@ -395,7 +399,7 @@ def test_a_worker_skips_only_the_large_arguments_that_it_has_verified(load, monk
             async def go(self, history: list[str], tone: str) -> None:
                 await self.{effect}, history, tone=tone)
         """
-    monkeypatch.setattr("ovid._workflows.verified_arguments._ENTRIES_MAX", 1)
+    monkeypatch.setattr("ovid._workflows.verified_arguments._BYTES_MAX", 1500)  # for one entry
     worker = load(source)
     state = step(worker, "go", [["large"] * 200, "small"])
 
@@ -413,6 +417,109 @@ def test_a_worker_skips_only_the_large_arguments_that_it_has_verified(load, monk
     assert notices("large")
     worker.is_tested = False
     assert not notices("nothing", key="j") and notices("large")  # It was evicted.
+
+
+@pytest.mark.parametrize("line, error", [
+    ("self.run(look)", "has not read the outcome of the task look"),
+    ("self.call(A.go, 'j')", "has not read the outcome of A/j/go"),
+    ("self.sleep(1)", "sleep is never awaited; write `await` before it"),
+])
+def test_a_worker_names_the_line_of_a_forgotten_await(load, line, error):
+    application = load(f"""
+        @ovid.task(timeout=1)
+        def look(task: ovid.Task) -> None: ...
+
+        class A(ovid.Workflow):
+            async def go(self) -> None:
+                if await self.receive(self.tell, timeout=1) == "only":
+                    self.log("once")
+                    {line}
+
+            @ovid.signal
+            def tell(self, words: list[str]) -> str:
+                return words.pop()
+        """)
+    outcome = application.handle("A", "k", "tell", b'[["only"]]', step(application, "go", []), 1,
+                                 lambda *_: 7, None)
+    assert outcome.end == End.FAILED and f"{error} (flows.py:10)" in outcome.text.decode()
+    assert [text for _, text in outcome.log] == [b"once"] and "During" not in outcome.traceback
+
+
+LOOP = """
+    import typing
+
+    @ovid.task(timeout=1)
+    def look(task: ovid.Task, round: int) -> typing.Any: ...
+
+    class A(ovid.Workflow):
+        kept: typing.Any = None
+
+        async def go(self, kept: typing.Any = None) -> None:
+            self.kept = kept
+            for round in range(13):
+                found = await self.run(look, round)
+                assert found != ["fatal"]
+                if isinstance(found, list):
+                    found.append("changed")
+    """
+
+
+@pytest.fixture
+def prefixes(monkeypatch):
+    monkeypatch.setattr(journal_text, "prefixes", cache := Cache(2**20))
+    return cache
+
+
+def looked(application, state, position, result, key="k"):
+    arguments = json.dumps([{"result": result}, position, ""]).encode()
+    return application.handle("A", key, "#reply", arguments, state, 1, lambda *_: 7, None)
+
+
+def states_of(application, results, kept=None):
+    states = [step(application, "go", [kept])]
+    for position, result in enumerate(results):
+        states.append(looked(application, states[-1], position, result).state)
+    return states
+
+
+def test_a_reply_does_not_depend_on_the_journals_that_a_worker_has_seen(load, prefixes):
+    application = load(LOOP)
+    application.is_tested = True
+    runs = [states_of(application, [[text]] * 12) for text in ("a", "é")]
+    journal = json.loads(runs[0][-1])["#workflow"]["journal"]
+    runs.append(states_of(application, [["b"]] * 12, kept={"journal": journal}))
+    steps = [(run[position], position, result) for run in runs
+             for position in (*range(13), 12, 5, 9, 8, 4) for result in (["fatal"], ["c"])]
+    expected = [looked(application, *each) for each in steps]
+    assert prefixes.bytes == 0
+    application.is_tested = False
+    for each, outcome in [*zip(steps, expected), *zip(steps[::-1], expected[::-1])]:
+        assert looked(application, *each) == outcome
+    looked(application, runs[0][11], 11, None)
+    assert prefixes.bytes > 0
+    # The field of the last run has the very text that the cache has now.
+    assert looked(application, runs[2][11], 11, ["b"]).state == runs[2][12]
+    assert looked(application, runs[2][12], 12, None).final_record and prefixes.bytes == 0
+
+
+@pytest.mark.parametrize("result", [
+    7, "x" * 5000, "x" * 5000 + "\ud83d", "x" * 5000 + "😀", [[]] * 100, [{}] * 100, ["😀"] * 100,
+    [[["😀"]]] * 100, [{"a": {"é": {}}}] * 30, {f"😀{each}": "😀" for each in range(90)},
+], ids=range(10))
+def test_the_parsed_journals_stay_within_their_limit_of_memory(load, prefixes, result):
+    application = load(LOOP)
+    state = states_of(application, [result] * 8)[-1]
+    prefixes.discard("A/k")
+    tracemalloc.start()
+    try:
+        for key in range(120):
+            assert looked(application, state, 8, None, str(key)).end == End.RETURNED
+            assert prefixes.bytes <= prefixes.bytes_max
+        gc.collect()
+        assert 0 < tracemalloc.get_traced_memory()[0] <= prefixes.bytes
+    finally:
+        tracemalloc.stop()
+    assert not all(prefixes.get(f"A/{key}") for key in range(120))
 
 
 def test_the_checksums_of_stored_journals_stay_the_same(load):

@@ -29,6 +29,7 @@ from .._workflows.await_places import awaits_of, reached_awaits
 from .._workflows.module_variables import (Variable, changed_among, dependence_text, initial_values,
                                            repeating_choices, variables_of)
 from .._workflows.outcomes import QueueFull
+from .._workflows.replay import PlaceNeeded
 from .._workflows.workflow_type import WorkflowType, entity_type, is_served
 from .attempt import Attempt, AttemptRun
 from .comparisons import Comparison
@@ -46,6 +47,26 @@ def _utf8(text: str) -> bytes:
 
 def _named(continuation: Continuation | None) -> tuple[str, str] | None:
     return continuation and (continuation[0].stored_name, continuation[1])
+
+
+def _log_of(step: Step) -> list[tuple[int, bytes]]:
+    return [(level, _utf8(text)) for level, text in step.log]
+
+
+def _outcome_of(step: Step, result: str, state: str, table_changes: str) -> Outcome:
+    # The constructor of a named tuple takes twice as long, and an empty comprehension is a call.
+    return tuple.__new__(Outcome, (
+        End.RETURNED, result, state, step.deletes,
+        [(owner, target, to.stored_name, encoded, context)
+         for to, target, encoded, context, owner in step.sends] if step.sends else (),
+        [(to.stored_name, encoded, delay)
+         for to, encoded, delay in step.timers] if step.timers else (),
+        [(each.task.stored_name, each.arguments, _named(each.then), _named(each.otherwise))
+         for each in step.tasks] if step.tasks else (),
+        [(task.stored_name, encoded, position)
+         for task, encoded, position in step.cancellations] if step.cancellations else (),
+        _log_of(step) if step.log else (), table_changes, step.awaited, step.sends_before_restart,
+        False, "", "", step.final_record))
 
 
 def _described_method(method: Handler) -> dict[str, Any]:
@@ -222,13 +243,14 @@ class Application:
 
     def handle(self, type_name: str, key: str, method: str, arguments: bytes, state: str | None,
                version: int, environment: Environment, read: Read,
-               reply_to: dict[str, str] | None = None, pending: Sequence[str] = ()) -> Outcome:
+               reply_to: dict[str, str] | None = None, pending: Sequence[str] = (),
+               notes_places: bool = False) -> Outcome:
         """Runs a handler. `version` is 0 if there is no state."""
         kind = self.types.get(type_name)
         handler = kind.handlers.get(method) if kind else None
         is_query = bool(handler and handler.access == Access.QUERY)
         step = Step(key, environment, is_query, self._members, reply_to, self.is_tested, pending,
-                    state)
+                    state, notes_places or self.is_tested)
         values = None
         try:
             if not kind or not handler:
@@ -241,29 +263,19 @@ class Application:
             with storage_of(environment, None if is_query else self.warn):
                 text, after, changes = isolated(step, functools.partial(
                     kind.run, handler, values, step, state, self._old(version), read, self.version))
+        except PlaceNeeded:
+            pass
         except BaseException as error:
             end, text, trace = self._failure(error, step, has_begun=values is not None)
             self.on_raised(error, end)
             has_class = reply_to and environment(Question.LEVEL, 0) >= STOPPING_LEVEL
-            return Outcome(end, _utf8(text[:_REASON_CHARACTERS_MAX]), log=self._log_of(step),
+            return Outcome(end, _utf8(text[:_REASON_CHARACTERS_MAX]), log=_log_of(step),
                            queue_full=type(error) is QueueFull, traceback=trace,
                            refusal_class=class_names(error) if has_class else "")
-        if not (step.sends or step.timers or step.tasks or step.cancellations or step.log):
-            # The constructor of a named tuple takes twice as long.
-            return tuple.__new__(Outcome, (End.RETURNED, text, after, step.deletes, (), (), (), (),
-                                           (), changes, step.awaited, step.sends_before_restart,
-                                           False, "", "", ""))
-        return Outcome(
-            End.RETURNED, text, after, step.deletes,
-            sends=[(owner, target, to.stored_name, encoded, context)
-                   for to, target, encoded, context, owner in step.sends],
-            timers=[(to.stored_name, encoded, delay) for to, encoded, delay in step.timers],
-            tasks=[(each.task.stored_name, each.arguments, _named(each.then),
-                    _named(each.otherwise)) for each in step.tasks],
-            cancellations=[(task.stored_name, encoded, position)
-                           for task, encoded, position in step.cancellations],
-            log=self._log_of(step), table_changes=changes, awaited=step.awaited,
-            sends_before_restart=step.sends_before_restart, final_record=step.final_record)
+        else:
+            return _outcome_of(step, text, after, changes)
+        return self.handle(type_name, key, method, arguments, state, version, environment, read,
+                           reply_to, pending, notes_places=True)
 
     @functools.cached_property
     def _variables(self) -> list[Variable]:
@@ -287,10 +299,6 @@ class Application:
         if outcome.end == End.FAILED or outcome._replace(log=()) == other._replace(log=()):
             return outcome
         return Outcome(End.FAILED, _utf8(dependence_text(changed)))
-
-    @staticmethod
-    def _log_of(step: Step) -> list[tuple[int, bytes]]:
-        return [(level, _utf8(text)) for level, text in step.log]
 
     @staticmethod
     def _failure(error: BaseException, step: Step, has_begun: bool) -> tuple[End, str, str]:

@@ -10,7 +10,7 @@ from .._values.conversion import _to_json
 _LINE_BYTES_MAX = 64 * 2**20
 _FIELD_OF_END = {End.RETURNED: "result", End.REFUSED: "refusal", End.NOT_YET: "not_yet",
                  End.INVALID: "invalid", End.FAILED: "error"}
-_quoted = json.JSONEncoder().encode
+_quoted = getattr(json.encoder, "encode_basestring_ascii")
 _NAME_OF_SEVERITY = {number: name for name, number in SEVERITIES.items()}
 
 

@@ -302,6 +302,7 @@ class Entity(Addressed):
 
         Meanwhile the entity handles other events.
         """
+        self._ovid.check("run")
         self._ovid.check_task(task)
         start = TaskStart(task, task.signature.task_form(args, kwargs))
         self._ovid.tasks.append(start)

@@ -138,20 +138,23 @@ class Step:
     `members` has the classes and tasks of the application, if there is one. If a workflow has
     called the handler, `reply_to` is as in the worker protocol, and so are `pending`, `awaited`,
     `sends_before_restart` and `final_record`. hazards.py uses `is_tested`, `hazard` and the
-    entity's `state` before the step.
+    entity's `state` before the step. Only if `notes_places` does a workflow note the line of each
+    handle and awaitable, which is slow.
     """
 
     __slots__ = ("key", "environment", "read_only", "members", "deletes", "sends", "timers",
                  "tasks", "cancellations", "log", "reply_to", "awaited", "sends_before_restart",
-                 "final_record", "is_tested", "hazard", "pending", "state")
+                 "final_record", "is_tested", "hazard", "pending", "state", "notes_places")
 
     def __init__(self, key: str, environment: Environment | None = None, read_only: bool = False,
                  members: Container[object] | None = None,
                  reply_to: dict[str, str] | None = None, is_tested: bool = False,
-                 pending: Sequence[str] = (), state: str | None = None) -> None:
+                 pending: Sequence[str] = (), state: str | None = None,
+                 notes_places: bool = True) -> None:
         self.key, self.state, self.environment = key, state, environment
         self.read_only, self.members = read_only, members
         self.reply_to, self.is_tested, self.pending = reply_to, is_tested, pending
+        self.notes_places = notes_places
         self.hazard: StepError | None = None
         self.discard_effects()
 
@@ -188,7 +191,6 @@ class Step:
                             f"application's module: from {member.__module__} import {name}")
 
     def check_task(self, task: object) -> None:
-        self.check("run")
         if not isinstance(task, TaskFunction):
             raise TypeError(f"run expects a function with @ovid.task, not {task!r:.80}")
         self.check_member(task, task.name)

@@ -16,13 +16,12 @@ import time
 import types
 from collections.abc import Callable
 from datetime import date
-from typing import Any, ParamSpec, TypeVar
+from typing import Any, TypeVar
 
 from .._base.step import StepError, severity_of
 from .entity_step import Step
 from .exemptions import Source, Stack
 
-_Parameters = ParamSpec("_Parameters")
 _Result = TypeVar("_Result")
 _OUTSIDE_EVENTS = {
     **dict.fromkeys(("socket.__new__", "socket.bind", "socket.connect", "socket.sendto",
@@ -87,23 +86,11 @@ def watch_calls() -> None:
         sys.setprofile(_inspect_call)
 
 
-def stop_watching() -> None:
-    if sys.getprofile() is _inspect_call:
+def stop_watching() -> bool:
+    """Returns whether calls were watched. Ovid's own costly functions pause that slowdown."""
+    if was_watching := sys.getprofile() is _inspect_call:
         sys.setprofile(None)
-
-
-def unwatched(function: Callable[_Parameters, _Result]) -> Callable[_Parameters, _Result]:
-    """Spares a costly function of Ovid's own the slowdown of `watch_calls`."""
-    def call(*args: _Parameters.args, **kwargs: _Parameters.kwargs) -> _Result:
-        if sys.getprofile() is not _inspect_call:
-            return function(*args, **kwargs)
-        sys.setprofile(None)
-        try:
-            return function(*args, **kwargs)
-        finally:
-            sys.setprofile(_inspect_call)
-
-    return call
+    return was_watching
 
 
 @functools.cache
@@ -130,7 +117,7 @@ def _check_thread(deed: str) -> None:
 
 
 def _inspect_call(frame: types.FrameType, event: str, function: Any) -> None:
-    if event == "call" and _tested and (caller := frame.f_back) and (
+    if _tested and event == "call" and (caller := frame.f_back) and (
             frame.f_code.co_flags & inspect.CO_COROUTINE or frame.f_code.co_name == "__await__"):
         reached_lines.add((caller.f_code.co_filename, caller.f_lineno))  # It may never suspend.
     if event != "c_call" or (name := function.__name__) not in _SUSPECTS:

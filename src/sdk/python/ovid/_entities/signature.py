@@ -12,9 +12,10 @@ from .._native import JSON_BYTES_MAX
 from .._values.changes import Storage, storage, warn_of_sharing, without_zones
 from .._values.defaults import without_defaults
 from .._values.json_form import (MISMATCHES, Form, escaped, exact_numbers, from_json, object_schema,
-                                 to_json)
+                                 scalars_writer, to_json)
 from .._values.unset import MARK, Unset, drop_marks, unmarked
 
+LARGE_LENGTH = 1024  # A replay need not check an argument with longer JSON twice.
 _TIMER_BYTES_MAX = 2**16
 
 
@@ -86,6 +87,9 @@ class Signature:
         self._has_records = any(each.form.has_records for each in self.parameters)
         self._exact_types = [each.form.exact for each in self.parameters]
         self._has_defaults = any(each.default for each in self.parameters)
+        # This gives the only one of the `journal_forms` of small plain arguments, or else None.
+        self.small_form = scalars_writer([None] if self._has_defaults else self._exact_types,
+                                         LARGE_LENGTH)
         self._has_objects = not all(each.form.exact for each in self.parameters)
         self._positional = sum(each.kind != each.KEYWORD_ONLY for each in declared[1:])
         result = hints.get("return", Any) if has_result else Any
@@ -243,14 +247,11 @@ class Signature:
                 raise ValueError(f"expected an object or an array, not {plain!r:.40}")
         except MISMATCHES as error:
             raise InvalidCall(f"malformed JSON arguments for {self.label}: {error}") from None
-        try:
-            given = (self.bind(plain, {}, skip) if type(plain) is list
-                     else self.bind((), plain, skip))
-        except TypeError as error:
-            raise InvalidCall(str(error)) from None
+        parameters = self.parameters[skip:]
+        if type(plain) is dict or len(plain) != len(parameters):
+            plain = self._completed(plain, skip)
         values, has_marks = [], MARK in text and not self._keeps_marks
-        for name, form, default in self.parameters[skip:]:
-            value = given[name] if name in given else from_json(default or "")
+        for (name, form, _), value in zip(parameters, plain):
             try:
                 if has_marks and form.has_models:
                     _refuse_foreign_marks(value)
@@ -260,6 +261,16 @@ class Signature:
             except MISMATCHES as error:
                 raise InvalidCall(f"argument {name} of {self.label}: {error}") from None
         return values
+
+    def _completed(self, plain: Any, skip: int) -> list[Any]:
+        """Returns parsed arguments in the order of the parameters, with the missing defaults."""
+        try:
+            given = (self.bind(plain, {}, skip) if type(plain) is list
+                     else self.bind((), plain, skip))
+        except TypeError as error:
+            raise InvalidCall(str(error)) from None
+        return [given[name] if name in given else from_json(default or "")
+                for name, _, default in self.parameters[skip:]]
 
     def decode_leniently(self, arguments: bytes) -> dict[str, Any]:
         """Returns the arguments of a call of earlier code by name, or by position if they lack one.

@@ -13,7 +13,7 @@ import math
 import re
 import typing
 from collections import OrderedDict
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from contextvars import ContextVar
 from datetime import datetime, timezone
@@ -25,8 +25,8 @@ from .annotations import (_UNIONS, _fields, _has_fields, _is_typed_dict, _parts,
                           is_model)
 from .changes import CHANGED_VALUE, changes, for_client, storage, warn_of_changes
 from .conversion import (_FORMATS, _MAPS, _SCALARS, _SEQUENCES, Dialect, Reader, Writer,
-                         _has_marker, _json_writer, _plain, _read_formatted, _reader, _structured,
-                         _to_json, _writer)
+                         _generated, _has_marker, _json_writer, _plain, _read_formatted, _reader,
+                         _structured, _to_json, _writer)
 from .model_keys import result_schema, unseen_by_clients
 from .models import Model, model_schema
 from .times import ZONED, zone_suffixes, zoned_time
@@ -47,6 +47,7 @@ def _finite(number: str | float) -> float:
 
 _to_text = _json_writer(allow_nan=False, ensure_ascii=False)
 _decoder = json.JSONDecoder(parse_float=_finite, parse_constant=_finite)
+_scan = getattr(_decoder, "scan_once")
 
 
 def to_json(plain: Any) -> str:
@@ -62,6 +63,23 @@ def to_json(plain: Any) -> str:
         return text.encode(errors="backslashreplace").decode()
 
 
+def scalars_writer(types: Sequence[type | None],
+                   length_max: int) -> Callable[[Sequence[Any]], str | None]:
+    """Returns a faster `to_json` for a list of scalars with exactly these types.
+
+    That function gives None for any other list, and for one with a longer string.
+    """
+    if None in types:
+        return lambda _: None
+    tests = "".join(f" and type(it[{at}]) is type_{at}"
+                    + f" and len(it[{at}]) <= {length_max}" * (each is str)
+                    for at, each in enumerate(types))
+    items = ",".join(f"{{it[{at}]}}" if each is int else f"{{to_json(it[{at}])}}"
+                     for at, each in enumerate(types))
+    return _generated(f"def convert(it):\n if len(it) == {len(types)}{tests}: return f'[{items}]'",
+                      to_json=to_json, **{f"type_{at}": each for at, each in enumerate(types)})
+
+
 def escaped(text: str) -> str:
     """Returns JSON in ASCII, as Ovid 0.5.0 has written it."""
     return _ESCAPED.sub(lambda found: _to_json(found[0])[1:-1], text)
@@ -70,10 +88,10 @@ def escaped(text: str) -> str:
 def from_json(text: str) -> Any:
     """Parses strict JSON, or raises one of MISMATCHES."""
     try:
-        value, end = _decoder.raw_decode(text)  # faster, but it rejects surrounding blanks
+        value, end = _scan(text, 0)  # faster, but it rejects surrounding blanks
         if end == len(text):
             return value
-    except ValueError:
+    except (ValueError, StopIteration):
         pass
     return _decoder.decode(text)
 

@@ -8,17 +8,19 @@ from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from .._base.source import Source
-from .._entities.hazards import reached_lines, unwatched
+from .._entities.hazards import reached_lines, stop_watching, watch_calls
 
 
-@unwatched
 def note_await() -> None:
     """Notes the await that is beginning, and those of the helpers that lead to it."""
+    was_watching = stop_watching()
     frame: types.FrameType | None = sys._getframe(1)
     while frame and frame.f_code.co_name != "_resume":
         if frame.f_code.co_flags & inspect.CO_COROUTINE:
             reached_lines.add((frame.f_code.co_filename, frame.f_lineno))
         frame = frame.f_back
+    if was_watching:
+        watch_calls()
 
 
 def _label(file: str, line: int) -> str:

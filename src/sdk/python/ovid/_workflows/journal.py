@@ -17,6 +17,15 @@ _HANDLES = ("task", "call", "child")
 _WAITS = ("sleep", "receive", "first")
 
 
+def _entry(kind: str, name: str | None, key: str | None) -> Entry:
+    entry = {"kind": kind}
+    if name is not None:
+        entry["name"] = name
+    if key is not None:
+        entry["key"] = key
+    return entry
+
+
 def _shown(entry: Entry) -> str:
     name = f" {entry['name']:.40}" if "name" in entry else ""
     key = f" to {entry['key']!r:.24}" if "key" in entry else ""
@@ -186,29 +195,28 @@ class Journal:
                 return {"result": self.signals.pop(index)["value"]}
         return None
 
-    def take(self, entry: Entry, arguments: str = "", others: Iterable[str] = ()) -> Entry:
-        """Passes the next entry, and returns it. If there is none, it adds and returns `entry`.
+    def take(self, kind: str, name: str | None = None, key: str | None = None, arguments: str = "",
+             others: Iterable[str] = ()) -> Entry:
+        """Passes the next entry, and returns it. If there is none, it adds one with these members.
 
         A new entry gets the checksum of `arguments`, and a known one may also have that of one of
         the `others`. Raises StepError if the entries differ, or if the journal is full.
         """
-        if self.passed < len(self.entries):
-            known = self.entries[self.passed]
-            if (known["kind"] != entry["kind"] or known.get("name") != entry.get("name")
-                    or known.get("key") != entry.get("key")):
-                raise self.disagreement(f"has `{_shown(entry)}`")
-            if arguments and known["sum"] != zlib.crc32(arguments.encode()) and (
-                    known["sum"] not in map(zlib.crc32, map(str.encode, others))):
+        if (position := self.passed) < len(self.entries):
+            entry = self.entries[position]
+            if entry["kind"] != kind or entry.get("name") != name or entry.get("key") != key:
+                raise self.disagreement(f"has `{_shown(_entry(kind, name, key))}`")
+            if arguments and entry["sum"] != zlib.crc32(arguments.encode()) and (
+                    entry["sum"] not in map(zlib.crc32, map(str.encode, others))):
                 raise self.disagreement("passes other arguments")
-            entry = known
-        elif self.passed >= ENTRIES_MAX:
+        elif position >= ENTRIES_MAX:
             raise StepError(f"a journal has at most {ENTRIES_MAX} entries; empty it earlier with "
                             "`return self.restart(...)`")
         else:
+            self.entries.append(entry := _entry(kind, name, key))
             if arguments:
                 entry["sum"] = zlib.crc32(arguments.encode())
-            self.entries.append(entry)
-        self.passed += 1
+        self.passed = position + 1
         return entry
 
     def disagreement(self, action: str) -> StepError:

@@ -17,8 +17,8 @@ from .._base.package import DIRECTORY
 from .._base.step import StepError
 from .._entities.entity import delay_ns
 from .._entities.entity_step import Environment, Handler, Step, TaskStart, check_key, handler_of
-from .._entities.hazards import note_hazard, stop_watching, unwatched, watch_calls
-from .._entities.signature import MissingArgument
+from .._entities.hazards import note_hazard, stop_watching, watch_calls
+from .._entities.signature import MissingArgument, Signature
 from .._entities.task import Refused, TaskFunction
 from .._native import Question
 from .._values.codec import DecodeError
@@ -69,15 +69,22 @@ class _Unwinding(BaseException):
     """Ends a function that cannot go on, so that its `finally` blocks run while they are muted."""
 
 
+class PlaceNeeded(BaseException):
+    """An error must name a line, so the step has to run again with `Step.notes_places`."""
+
+
 def _place(depth: int = 2) -> _Place:
     """Returns where the author's code has called into this package, at least so many frames up."""
     frame = sys._getframe(depth)
-    while frame.f_back and frame.f_code.co_filename.startswith(DIRECTORY):
+    # Each reading of `f_code` calls the audit hook.
+    while (file := frame.f_code.co_filename).startswith(DIRECTORY) and frame.f_back:
         frame = frame.f_back
-    return frame.f_code.co_filename, frame.f_lineno
+    return file, frame.f_lineno
 
 
-def _at(text: str, place: _Place) -> str:
+def _at(text: str, place: _Place | None) -> str:
+    if not place:
+        raise PlaceNeeded
     return f"{text} ({place[0].rpartition(os.sep)[2]}:{place[1]})"
 
 
@@ -102,6 +109,7 @@ class Handle(Generic[R]):
 
     def __init__(self, replay: "Replay", position: int, name: str, form: Form) -> None:
         self._replay, self._position, self._name, self._form = replay, position, name, form
+        replay.unread[position] = name, _place() if replay.notes_places else None
 
     def __repr__(self) -> str:
         return f"<handle of {self._name}>"
@@ -146,8 +154,8 @@ class _Awaitable:
 
     def __init__(self, replay: "Replay", name: str, function: Callable[..., _Steps],
                  arguments: Sequence[object]) -> None:
-        self.replay, self.name, self.place = replay, name, _place(4)
-        self.function, self.arguments = function, arguments
+        self.replay, self.name, self.function, self.arguments = replay, name, function, arguments
+        self.place = _place(4) if replay.notes_places else None
 
     def __repr__(self) -> str:
         return f"self.{self.name}(...)"
@@ -224,19 +232,19 @@ class Reading(Step):
 
     def __init__(self, step: Step, journal: Journal, start: Handler) -> None:
         super().__init__(step.key, step.environment, True, step.members)
+        self.notes_places = step.notes_places
         self.log, self.journal, self.start = step.log, journal, start
         self.bound_methods: MutableMapping[object, object] | None = None
 
     def check(self, action: str, changes_state: bool = True) -> Environment:
-        environment = super().check(action, False)
         if changes_state:
-            raise StepError(f"a query or a signal cannot use {action}; only {self.start.label} can")
-        return environment
+            self.replay(action)
+        return super().check(action, False)
 
     def replay(self, action: str) -> "Replay":
         """Returns this step if it is that of the function, and otherwise raises StepError."""
-        self.check(action)
-        return cast(Replay, self)
+        super().check(action, False)
+        raise StepError(f"a query or a signal cannot use {action}; only {self.start.label} can")
 
 
 class Replay(Reading):
@@ -249,8 +257,8 @@ class Replay(Reading):
     """
 
     __slots__ = ("unawaited", "_state", "_awaited", "_error", "_step", "_awaits", "_logged_awaits",
-                 "_known", "_unread", "_restart", "_tasks", "_winner", "_is_timed", "_spins",
-                 "_verified")
+                 "_known", "unread", "_restart", "_tasks", "_winner", "_is_timed", "_spins",
+                 "_verified", "_checked")
 
     def __init__(self, step: Step, journal: Journal, start: Handler,
                  verified: VerifiedArguments | None) -> None:
@@ -264,9 +272,11 @@ class Replay(Reading):
         self._step = step
         self._awaits, self._logged_awaits = 0, journal.awaits
         self._known = len(journal.entries)  # Entries from this position on are new.
-        self._unread: dict[int, tuple[str, _Place]] = {}  # by position
+        self.unread: dict[int, tuple[str, _Place | None]] = {}  # by position
         self._restart: tuple[weakref.ref[Restart], _Place] | None = None
         self._tasks: dict[int, TaskFunction[..., Any]] = {}  # by position
+        # The tasks that `check_task` has accepted, with their stored names and labels.
+        self._checked: dict[object, tuple[str, str, Signature]] = {}
         self._winner: tuple[int, object] = 0, None  # with the number of its await
         self._is_timed = False  # whether that `first` had a timeout
         self._spins: dict[int, int] = {}  # by position; see `_result_of`
@@ -351,7 +361,7 @@ class Replay(Reading):
             raise StepError(_at(_UNRETURNED, self._restart[1]))
         if self.journal.passed < self._known:
             raise self.journal.disagreement(f"of {self.start.label} ends before it")
-        for name, place in self._unread.values():
+        for name, place in self.unread.values():
             how = ("restarts" if self._restart else
                    f"ends with {value!r:.80}" if isinstance(value, Refused) else "ends")
             raise StepError(f"{self.start.label} {how}, but has not read the outcome of "
@@ -391,79 +401,96 @@ class Replay(Reading):
             self._refuse_second_await()
         return self.environment
 
+    def replay(self, action: str) -> "Replay":
+        if self._state is not _RUNNING:
+            self.check(action)
+        return self
+
     def write_log(self, severity: int, text: str) -> None:
         if self._awaits >= self._logged_awaits and self._state is not _UNWINDING:
             super().write_log(severity, text)
 
-    def _take(self, entry: Entry) -> Entry:
+    def _take(self, kind: str, name: str | None = None) -> tuple[Entry, bool]:
+        """Passes an entry without a checksum. Returns it, and whether it is new."""
         try:
-            return self.journal.take(entry)
+            return self.journal.take(kind, name), self.journal.passed > self._known
         except StepError as error:
             raise self.mistake(error)
 
-    def _adds(self, new: Entry, arguments: Arguments) -> bool:
+    def _adds(self, kind: str, name: str, key: str | None, signature: Signature,
+              values: Sequence[Any], named: Mapping[str, Any]) -> bool:
         """Passes an entry that has a checksum, and returns whether it is new."""
-        journal, position = self.journal, self.journal.passed
+        journal = self.journal
+        if not named and (text := signature.small_form(values)):
+            journal.take(kind, name, key, text)
+            return journal.passed > self._known
+        arguments, position = Arguments(signature, values, named), journal.passed
         if verified := self._verified if position < self._known else None:
-            identity = self.key, position, new["name"], journal.entries[position].get("sum")
+            identity = self.key, position, name, journal.entries[position].get("sum", -1)
             if verified.has(identity, arguments):
-                return journal.take(new) is new
-        forms = arguments.signature.journal_forms(arguments.values, arguments.named)
-        entry = journal.take(new, text := next(forms), forms)
+                journal.take(kind, name, key)
+                return False
+        forms = signature.journal_forms(values, named)
+        journal.take(kind, name, key, text := next(forms), forms)
         if verified:
             verified.add(identity, arguments, text)
-        return entry is new
+        return position >= self._known
 
     def _ask(self, question: Question, count: int) -> int:
         if self._state is _UNWINDING:  # A constant could keep a loop from ending.
             return _muted_random.randrange(count) if count else 0
-        new: Entry = {"kind": _KIND_OF_QUESTION[question]}
-        if is_draw := question == Question.CHOOSE:
-            new["name"] = str(count)
-        if (entry := self._take(new)) is new:
-            answer = self._step.check(new["kind"])(question, count)
-            new["outcome"] = {"result": answer if is_draw else _journal_seconds(answer)}
+        kind, is_draw = _KIND_OF_QUESTION[question], question == Question.CHOOSE
+        entry, is_new = self._take(kind, str(count) if is_draw else None)
+        if is_new:
+            answer = self._step.check(kind)(question, count)
+            entry["outcome"] = {"result": answer if is_draw else _journal_seconds(answer)}
         number: float = entry["outcome"]["result"]
         return round(number if is_draw else number * 1e9)
 
-    def _handle(self, name: str, form: Form) -> Handle[Any]:
-        """Returns the handle of the latest entry."""
-        self._unread[self.journal.passed - 1] = name, _place(4)
-        return Handle(self, self.journal.passed - 1, name, form)
-
-    @unwatched
     def run(self, task: TaskFunction[..., Any], values: Sequence[Any],
             named: Mapping[str, Any]) -> Handle[Any]:
         if self._state is _UNWINDING:
             return Handle(self, -1, "", self.start.returned)
+        # Nothing is watched before the latest logged await.
+        was_watching = self._awaits >= self._logged_awaits and stop_watching()
+        position = self.journal.passed
         try:
-            self.check_task(task)
-            new = {"kind": "task", "name": task.stored_name}
-            signature = task.signature
-            if self._adds(new, Arguments(signature, values, named)):
-                reply = REPLY, to_json([self.journal.passed - 1, task.name])
+            if not (type(task) is TaskFunction and (known := self._checked.get(task))):
+                self.check_task(task)
+                known = self._checked[task] = (task.stored_name, f"the task {task.name}",
+                                               task.signature)
+            stored_name, name, signature = known
+            if self._adds("task", stored_name, None, signature, values, named):
+                reply = REPLY, to_json([position, task.name])
                 self._step.tasks.append(TaskStart(task, signature.encode(values, named),
-                                                  reply, reply, self.journal.passed - 1))
-            self._tasks[self.journal.passed - 1] = task
+                                                  reply, reply, position))
+            self._tasks[position] = task
+            return Handle(self, position, name, signature.result)
         except Exception as error:
             raise self.mistake(error)
-        return self._handle(f"the task {task.name}", signature.result)
+        finally:
+            if was_watching:
+                watch_calls()
 
-    @unwatched
     def send(self, method: object, key: str, values: Sequence[Any],
              named: Mapping[str, Any]) -> None:
         self.check("send")
-        if self._state is not _UNWINDING:
-            try:
-                self._send("send", self.target("send", method), key, values, named, "")
-            except Exception as error:
-                raise self.mistake(error)
+        if self._state is _UNWINDING:
+            return
+        was_watching = stop_watching()
+        try:
+            self._send("send", self.target("send", method), key, values, named, "")
+        except Exception as error:
+            raise self.mistake(error)
+        finally:
+            if was_watching:
+                watch_calls()
 
-    @unwatched
     def call(self, method: object, key: str, values: Sequence[Any],
              named: Mapping[str, Any]) -> Handle[Any]:
         if self._state is _UNWINDING:
             return Handle(self, -1, "", self.start.returned)
+        was_watching = stop_watching()
         try:
             handler = handler_of(method)
             self.check_member(handler.owner, handler.owner.__name__)
@@ -471,9 +498,12 @@ class Replay(Reading):
             label = f"{handler.owner.__name__}/{key!s:.100}/{handler.name}"
             self._send("child" if handler.starts_workflow else "call", handler, key, values, named,
                        label)
+            return Handle(self, self.journal.passed - 1, label, form)
         except Exception as error:
             raise self.mistake(error)
-        return self._handle(label, form)
+        finally:
+            if was_watching:
+                watch_calls()
 
     def _send(self, kind: str, handler: Handler, key: str, values: Sequence[Any],
               named: Mapping[str, Any], label: str) -> None:
@@ -481,11 +511,10 @@ class Replay(Reading):
             handler.signature.bind(values, named, 0)
         except MissingArgument as error:
             raise TypeError(error.with_key(key)) from None
-        new = {"kind": kind, "name": f"{handler.type_name}.{handler.stored_name}",
-               "key": check_key(key)}
-        if self._adds(new, Arguments(handler.signature, values, named)):
+        if self._adds(kind, f"{handler.type_name}.{handler.stored_name}", key := check_key(key),
+                      handler.signature, values, named):
             self._step.sends.append((
-                handler, new["key"], handler.signature.encode(values, named),
+                handler, key, handler.signature.encode(values, named),
                 label and to_json([self.journal.passed - 1, label]), handler.type_name))
 
     def cancel(self, handle: Handle[Any]) -> None:
@@ -494,9 +523,10 @@ class Replay(Reading):
             return
         self._require_level("cancelling a handle")
         position, step = handle._position, self._step
-        self._unread.pop(position, None)
-        new, entry = {"kind": "cancel", "name": str(position)}, self.journal.entries[position]
-        if self._take(new) is not new or "outcome" in entry:
+        self.unread.pop(position, None)
+        entry = self.journal.entries[position]
+        _, is_new = self._take("cancel", str(position))
+        if not is_new or "outcome" in entry:
             return
         if entry["kind"] == "child":
             cancel_child(step, self.start.type_name, position, entry)
@@ -527,8 +557,8 @@ class Replay(Reading):
 
     def _begin(self, name: str, handles: Sequence[Handle[Any]] = ()) -> bool:
         """Returns false if the await must yield at once."""
-        self.check(name)
         if self._state is not _RUNNING:
+            self.check(name)
             return False
         for each in handles:
             if type(each) is not Handle or each._replay is not self:
@@ -536,9 +566,11 @@ class Replay(Reading):
                     f"{name} expects the handles that self.run and self.call have returned, not "
                     f"{each!r:.80}; {_remedy(name, each)}"))
         self._awaits += 1
+        if self._awaits < self._logged_awaits:
+            return True
         if self._awaits == self._logged_awaits:
             watch_calls()
-        elif self._awaits > self._logged_awaits and self._step.is_tested:
+        elif self._step.is_tested:
             note_await()
         if self._awaits > _AWAITS_MAX:
             raise self.mistake(StepError(
@@ -548,7 +580,7 @@ class Replay(Reading):
     def _stop_at(self, describe: Callable[[], str]) -> "Replay":
         stop_watching()
         is_new = self._awaits != self._logged_awaits or self.journal.passed > self._known
-        self._awaited = _at(describe(), _place()) if is_new else None
+        self._awaited = _at(describe(), _place(3)) if is_new else None
         if self._state is _RUNNING:
             self._state = _WAITING
         return self
@@ -567,7 +599,7 @@ class Replay(Reading):
     def _read(self, handles: Sequence[Handle[Any]]) -> None:
         reason = None
         for each in handles:
-            self._unread.pop(each._position, None)
+            self.unread.pop(each._position, None)
             if not reason and "gave_up" in (outcome := self._outcome(each)):
                 reason = f"{each._name}: {outcome['gave_up']}"
         if reason:
@@ -587,8 +619,11 @@ class Replay(Reading):
         """This is `_settle` for one handle, since a replay spends most of its time here."""
         if not self._begin("await"):
             yield self
-        if "outcome" not in self.journal.entries[handle._position]:
+        if "outcome" not in (entry := self.journal.entries[handle._position]):
             yield self._stop_at(lambda: handle._name)
+        if type(plain := entry["outcome"].get("result", ...)) is handle._form.exact:
+            self.unread.pop(handle._position, None)
+            return plain
         return self._result_of(handle, self._awaits - 1)
 
     def _result_of(self, handle: Handle[Any], raced_at: int) -> Any:
@@ -617,10 +652,10 @@ class Replay(Reading):
         yield from self._settle("gather", handles)
         return tuple([self._value(self._outcome(each), each._form) for each in handles])
 
-    def _wait(self, action: str, new: Entry, timeout: object, subject: Callable[[], str],
-              is_optional: bool = False) -> _Steps:
+    def _wait(self, action: str, kind: str, name: str | None, timeout: object,
+              subject: Callable[[], str], is_optional: bool = False) -> _Steps:
         """Returns the outcome of a sleep, a receive or a first, unless that is an exception."""
-        entry = self._take(new)
+        entry, is_new = self._take(kind, name)
         if "outcome" not in entry:
             delay = None
             if not (is_optional and timeout is None):
@@ -629,20 +664,20 @@ class Replay(Reading):
                 except Exception as error:
                     raise self.mistake(error)
             # The label must not change with the code, since a timer's arguments identify it.
-            label = entry["name"] if entry["kind"] == "receive" else entry["kind"]
+            label = name if kind == "receive" else kind
             timer = to_json([self.journal.passed - 1, label])
-            has_won = self._winner == (self._awaits - 1, f"@{label}") and entry["kind"] == "receive"
+            has_won = self._winner == (self._awaits - 1, f"@{label}") and kind == "receive"
             if not (outcome := self.journal.resolution(entry, has_won)):
                 if self.journal.winner():  # It wins if the pending events are refused.
                     self._step.timers.append((TIMEOUT, timer, 0))
-                elif entry is new and delay is not None:
+                elif is_new and delay is not None:
                     self._step.timers.append((TIMEOUT, timer, delay))
                 time = "" if delay is None else f"{delay / 1e9:.12g} s"
                 yield self._stop_at(lambda: " for ".join(filter(None, (subject(), time))))
             entry["outcome"] = outcome
-            if entry is not new:
+            if not is_new:
                 self._step.timers.append((TIMEOUT, timer, None))
-        if entry["kind"] != "first" or "timed_out" in entry["outcome"]:
+        if kind != "first" or "timed_out" in entry["outcome"]:
             self._spins.clear()  # A loop that pauses does not spin.
         if "timed_out" in entry["outcome"]:
             raise _own_timeout(subject())
@@ -653,7 +688,7 @@ class Replay(Reading):
     def sleep(self, seconds: object) -> _Steps:
         if not self._begin("sleep"):
             yield self
-        yield from self._wait("sleep", {"kind": "sleep"}, seconds, lambda: "")
+        yield from self._wait("sleep", "sleep", None, seconds, lambda: "")
 
     def receive(self, workflow: object, signal: object, timeout: object) -> _Steps:
         if not self._begin("receive"):
@@ -664,8 +699,8 @@ class Replay(Reading):
             raise self.mistake(TypeError("receive expects a method of this workflow with "
                                          f"@ovid.signal, not {signal!r:.80}"))
         name = handler.name
-        outcome = yield from self._wait("receive", {"kind": "receive", "name": handler.stored_name},
-                                        timeout, lambda: f"the signal {name}")
+        outcome = yield from self._wait("receive", "receive", handler.stored_name, timeout,
+                                        lambda: f"the signal {name}")
         return self._value(outcome, handler.returned)
 
     def first(self, members: Sequence[Any], timeout: object, is_within: bool = False) -> _Steps:
@@ -684,7 +719,7 @@ class Replay(Reading):
         stored = [f"@{event.stored_name}" if event else each._position
                   for each, event in zip(members, events)]
         outcome = yield from self._wait(
-            name, {"kind": "first", "name": ",".join(map(str, stored))}, timeout,
+            name, "first", ",".join(map(str, stored)), timeout,
             lambda: _listed([each._name if not event else "the cancellation" if not event.is_signal
                              else f"the signal {event.name}"
                              for each, event in zip(members, events)], "or"),

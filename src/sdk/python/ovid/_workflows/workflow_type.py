@@ -23,6 +23,7 @@ from .._values.codec import DecodeError
 from .._values.json_form import from_json, to_json
 from .._values.unset import MARK, unmarked
 from .journal import ENTRIES_MAX, RECORD, SIGNAL_BYTES_MAX, SIGNALS_MAX, Journal, Outcome
+from .journal_text import JournalText
 from .outcomes import CANCEL, FORGET, REPLY, TIMEOUT, QueueFull, abridged, value_of
 from .replay import Reading, Replay, Restart, cancel_child, watch_coroutines
 from .verified_arguments import VerifiedArguments
@@ -83,9 +84,8 @@ class WorkflowType(EntityType):
                 self.fields[name] = field._replace(default=default)
         return {name: from_json(each.default) for name, each in marked.items()}
 
-    def load(self, state: str | None, old_version: int | None) -> tuple[str, Journal]:
-        """Returns the fields as JSON, and the journal. It upgrades the fields of both."""
-        stored = from_json(state) if state else {}
+    def load(self, stored: dict[str, Any], old_version: int | None) -> tuple[str, Journal]:
+        """Splits a parsed state into the fields as JSON and the journal, and upgrades both."""
         journal = Journal(stored.pop(RECORD, None))
         fields = to_json(stored) if stored else "{}"
         if old_version is not None:
@@ -98,7 +98,7 @@ class WorkflowType(EntityType):
 
     def view(self, key: str, state: str | None, old_version: int | None, read: Read,
              version: int) -> Any:
-        fields, journal = self.load(state, old_version)
+        fields, journal = self.load(from_json(state) if state else {}, old_version)
         return self.decode(Reading(Step(key), journal, self.start), fields)
 
     def verify(self, key: str, state: str, old_version: int | None, read: Read,
@@ -166,13 +166,14 @@ class _WorkflowStep:
     def __init__(self, kind: WorkflowType, step: Step, state: str | None, old_version: int | None,
                  version: int) -> None:
         self._kind, self._step, self._version = kind, step, version
-        self.fields, self.journal = kind.load(state, old_version)
+        self._text = JournalText(state, None if step.is_tested else f"{kind.name}/{step.key}")
+        self.fields, self.journal = kind.load(self._text.stored, old_version)
         self.journal.pending = step.pending
         self.verified = None if step.is_tested else kind.verified
 
     def state(self) -> str:
         comma = "" if self.fields == "{}" else ","
-        return f'{self.fields[:-1]}{comma}"{RECORD}":{to_json(self.journal.stored())}}}'
+        return f'{self.fields[:-1]}{comma}"{RECORD}":{self._text.write(self.journal)}}}'
 
     def query(self, handler: Handler, values: list[Any]) -> str:
         if handler.name != "result":
@@ -328,7 +329,7 @@ class _WorkflowStep:
             self._step.sends.append((REPLY, parent["entity_key"], arguments, "",
                                      parent["entity_type"]))
         self._drop_signals("has ended")
-        self._step.final_record = to_json(self.journal.stored())
+        self._step.final_record = self._text.write(self.journal)
         self.journal.finish(end)
         retention = self._kind.cls._ovid_retention_ns
         self._step.timers.append(
