@@ -247,11 +247,10 @@ class Signature:
                 raise ValueError(f"expected an object or an array, not {plain!r:.40}")
         except MISMATCHES as error:
             raise InvalidCall(f"malformed JSON arguments for {self.label}: {error}") from None
-        parameters = self.parameters[skip:]
-        if type(plain) is dict or len(plain) != len(parameters):
+        if type(plain) is dict or skip + len(plain) != len(self.parameters):
             plain = self._completed(plain, skip)
         values, has_marks = [], MARK in text and not self._keeps_marks
-        for (name, form, _), value in zip(parameters, plain):
+        for (name, form, _), value in zip(self.parameters[skip:], plain):
             try:
                 if has_marks and form.has_models:
                     _refuse_foreign_marks(value)
