@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "replication/cluster/layout/calls.hpp"
 
@@ -21,6 +22,12 @@ class HeldCalls final : public cluster::Calls {
   }
   void call(base::ClientId client, std::string_view request) override {
     open.emplace_back(client, request);
+  }
+  bool can_join_reads(const std::string&) const override { return joins_reads; }
+  void call_joined(base::ClientId client, std::string_view request, std::size_t reads) override {
+    joined.push_back(reads);
+    last_joined = request;
+    call(client, request);
   }
   base::ClientId listen(std::string, OnNotice on_notice) override {
     notify = std::move(on_notice);
@@ -39,6 +46,9 @@ class HeldCalls final : public cluster::Calls {
   }
 
   agent::Level reached = agent::kFirstLevel;
+  bool joins_reads = false;
+  std::vector<std::size_t> joined;  ///< the reads of each joined call so far
+  std::string last_joined;
   OnNotice notify;
   std::multiset<std::uint16_t> watched;
   std::deque<std::pair<base::ClientId, std::string>> open;

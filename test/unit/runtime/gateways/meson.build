@@ -3,6 +3,7 @@ unit_services += files(
   'http_query_string_test.cpp',
   'http_session_test.cpp',
   'http_stream_test.cpp',
+  'joining_caller_test.cpp',
   'openapi_test.cpp',
   'resp_session_test.cpp',
   'sentinel_test.cpp',
