@@ -29,6 +29,7 @@ entities_files = files(
   'images.cpp',
   'json/errors.cpp',
   'json/numbers.cpp',
+  'json/parser.cpp',
   'json/parts.cpp',
   'json/schema_check.cpp',
   'kind.cpp',

@@ -25,7 +25,7 @@ struct Signature::Parameter {
 Signature::Signature(const Schema::Type& type, const Schema::Method& method)
     : label_(type.name + "." + method.name) {
   std::vector<Parameter> parameters;
-  for (const JsonPart& each : json_parts(json_member(json_parts(method.parameters), "properties")))
+  for (const JsonPart& each : json_parts(method.parameters, {"properties"}))
     parameters.push_back({each.decoded_name(), nlohmann::json::parse(each.value),
                           std::string(json_member(json_parts(each.value), "default"))});
   parameters_ = std::make_shared<const std::vector<Parameter>>(std::move(parameters));

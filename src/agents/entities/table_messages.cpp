@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "agents/entities/application.hpp"
+#include "agents/entities/json/parser.hpp"
 #include "agents/entities/records.hpp"
 #include "core/base/shown.hpp"
 
@@ -131,7 +132,7 @@ std::vector<TableChange> table_changes_in(const nlohmann::json& changes, bool is
     if (each.size() > 1) change.key = stored_key(each[1]);
     if (each.size() < 3) continue;
     const auto* const value = each[2].get_ptr<const std::string*>();
-    if (value == nullptr || !(is_checked || nlohmann::json::accept(*value)))
+    if (value == nullptr || !(is_checked || is_json(*value)))
       throw TableError(fmt::format("the value of {} is not JSON inside a string: {}",
                                    base::shown(entry_text(change.table, change.key)),
                                    shown_json(each[2])));

@@ -9,6 +9,7 @@
 
 #include "agents/entities/application.hpp"
 #include "agents/entities/json/errors.hpp"
+#include "agents/entities/json/parser.hpp"
 #include "agents/entities/json/parts.hpp"
 #include "core/base/shown.hpp"
 
@@ -96,7 +97,7 @@ nlohmann::json salvaged_reply(std::string_view line, std::string error) {
 nlohmann::json reply_in(std::string_view line) {
   std::string excess = error_for_excess(line);
   if (excess.empty() && line.size() <= entities::kEffectsBytesMax)
-    if (auto reply = nlohmann::json::parse(line, nullptr, false); reply.is_object()) return reply;
+    if (auto reply = entities::parsed_json(line); reply.is_object()) return reply;
   if (!line.starts_with('{') || !line.ends_with('}')) return nullptr;
   return salvaged_reply(line, std::move(excess));
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <charconv>
 #include <chrono>
 #include <cstdint>
 #include <limits>
@@ -15,6 +16,7 @@
 
 #include <fmt/format.h>
 
+#include "agents/entities/json/parser.hpp"
 #include "core/base/shown.hpp"
 #include "runtime/workers/supervision/process.hpp"
 
@@ -49,27 +51,37 @@ std::string reply_json(const nlohmann::json& object, std::string_view name,
                        const std::string& fallback, bool is_checked = false) {
   constexpr int kTypeError = 302;
   std::string text = reply_field_or(object, name, fallback);
-  if (is_checked || text == fallback || nlohmann::json::accept(text)) return text;
+  if (is_checked || text == fallback || entities::is_json(text)) return text;
   throw nlohmann::json::type_error::create(
       kTypeError, fmt::format("the field {} is not JSON: {}", name, base::shown(text)), nullptr);
 }
 
+/// A state has a quotation mark every few bytes, so this neither searches for them nor branches.
 void append_quoted(std::string& to, std::string_view text) {
-  const auto is_special = [](char byte) {
-    return byte == '"' || byte == '\\' || static_cast<unsigned char>(byte) < ' ';
-  };
+  constexpr std::size_t kPieceBytes = 1024;
+  std::array<char, kPieceBytes * std::string_view("\\u0000").size()> piece;
   to += '"';
-  for (const auto* plain = text.begin(); plain != text.end();) {
-    const auto* const special = std::find_if(plain, text.end(), is_special);
-    to.append(plain, special);
-    if (special == text.end()) break;
-    if (*special < ' ')
-      to += fmt::format("\\u{:04x}", static_cast<int>(*special));
-    else
-      (to += '\\') += *special;
-    plain = special + 1;
+  for (std::size_t at = 0; at < text.size(); at += kPieceBytes) {
+    char* end = piece.data();
+    for (const char byte : text.substr(at, kPieceBytes)) {
+      if (static_cast<unsigned char>(byte) < ' ') [[unlikely]] {
+        end = fmt::format_to(end, "\\u{:04x}", static_cast<int>(byte));
+        continue;
+      }
+      *end = '\\';
+      end += static_cast<int>(byte == '"') | static_cast<int>(byte == '\\');
+      *end++ = byte;
+    }
+    to.append(piece.data(), end);
   }
   to += '"';
+}
+
+/// Writes nine decimals, for which fmt takes ten times as long.
+void append_seconds(std::string& to, double seconds) {
+  std::array<char, 32> digits{};
+  to.append(digits.data(),
+            std::to_chars(digits.begin(), digits.end(), seconds, std::chars_format::fixed, 9).ptr);
 }
 
 double protocol_seconds(base::Duration duration) {
@@ -230,7 +242,7 @@ entities::TaskResult end_of_attempt(const nlohmann::json& reply, bool is_checked
   if (has("result")) {
     std::string result = reply_text(reply, "result");
     // checked_result() rejects a result that is too large, so that one need not be read.
-    if (is_checked || result.size() > entities::kJsonBytesMax || nlohmann::json::accept(result))
+    if (is_checked || result.size() > entities::kJsonBytesMax || entities::is_json(result))
       return {End::Returned, std::move(result)};
     return {End::Unstorable,
             "the result is not JSON, or has a lone surrogate: " + base::shown(result)};
@@ -331,10 +343,11 @@ void write_handle_request(std::string& to, const entities::HandlerInput& input) 
     }
     to.back() = ']';
   }
-  to += fmt::format(
-      R"(,"state_version":{},"now":{:.9f},"unix_time":{:.9f},"level":{},"choices":[]}})",
-      state ? state->version : 0, protocol_seconds(time.elapsed), protocol_date(time.unix_time),
-      level);
+  (to += R"(,"state_version":)") += std::to_string(state ? state->version : 0);
+  append_seconds(to += R"(,"now":)", protocol_seconds(time.elapsed));
+  append_seconds(to += R"(,"unix_time":)", protocol_date(time.unix_time));
+  (to += R"(,"level":)") += std::to_string(level);
+  to += R"(,"choices":[]})";
 }
 
 entities::TableReader reader_of(const entities::HandlerInput& input) {
@@ -388,18 +401,24 @@ entities::LogLine log_line_in(const nlohmann::json& line) {
   return logged;
 }
 
+void write_task_request(std::string& to, const char* type, const entities::TaskAttempt& attempt) {
+  append_quoted(to += R"({"type":)", type);
+  append_quoted(to += R"(,"name":)", attempt.name);
+  append_quoted(to += R"(,"arguments":)", attempt.arguments);
+  append_quoted(to += R"(,"task_id":)", attempt.id);
+  append_quoted(to += R"(,"entity_type":)", attempt.entity.type);
+  append_quoted(to += R"(,"entity_key":)", attempt.entity.key);
+  if (!attempt.trace.empty()) append_quoted(to += R"(,"traceparent":)", attempt.trace.value);
+  append_seconds(to += R"(,"timeout":)", protocol_seconds(attempt.timeout));
+  (to += R"(,"attempt":)") += std::to_string(attempt.number);
+  (to += R"(,"level":)") += std::to_string(attempt.level);
+  to += '}';
+}
+
 nlohmann::json task_request(const char* type, const entities::TaskAttempt& attempt) {
-  nlohmann::json request{{"type", type},
-                         {"name", attempt.name},
-                         {"arguments", attempt.arguments},
-                         {"task_id", attempt.id},
-                         {"entity_type", attempt.entity.type},
-                         {"entity_key", attempt.entity.key},
-                         {"attempt", attempt.number},
-                         {"timeout", protocol_seconds(attempt.timeout)},
-                         {"level", attempt.level}};
-  if (!attempt.trace.empty()) request["traceparent"] = attempt.trace.value;
-  return request;
+  std::string line;
+  write_task_request(line, type, attempt);
+  return nlohmann::json::parse(line);
 }
 
 entities::TaskResult task_result_in(const nlohmann::json& reply, bool is_checked) {

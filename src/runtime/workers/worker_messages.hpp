@@ -34,7 +34,8 @@ bool has_used_time(const nlohmann::json& reply);
 /// Throws nlohmann::json::exception if the line is malformed.
 entities::LogLine log_line_in(const nlohmann::json& line);
 
-/// `type` is "task", "fake" or "attempt".
+/// Like write_handle_request(). `type` is "task", "fake" or "attempt".
+void write_task_request(std::string& to, const char* type, const entities::TaskAttempt& attempt);
 nlohmann::json task_request(const char* type, const entities::TaskAttempt& attempt);
 /// Applies entities::checked_result(). A malformed reply is a failure of the attempt, or an
 /// unstorable result if it has one. Only `postponed` becomes End::Interrupted.

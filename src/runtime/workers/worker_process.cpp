@@ -173,7 +173,9 @@ void WorkerProcess::run(const entities::TaskAttempt& attempt, entities::TaskRunn
       log_traceback(fields, base::truncated(trace->get<std::string>(), kTracebackBytesMax));
     done(task_result_in(reply, setup_.program.checks_json));
   };
-  request(task_request("task", attempt), on_reply);
+  write_task_request(unsent_, "task", attempt);
+  end_request(on_reply, {});
+  write_requests();
   open_.at(last_id_).attempt = std::move(fields);
 }
 

@@ -21,6 +21,42 @@ std::string_view without_quotes(std::string_view text) {
   return text;
 }
 
+/// Returns the offset of the quotation mark that ends the string at `at`, or one beyond the text.
+std::size_t end_of_string(std::string_view text, std::size_t at) {
+  for (++at; at < text.size() && text[at] != '"'; ++at)
+    if (text[at] == '\\') [[unlikely]]
+      ++at;
+  return at;
+}
+
+/// Reads the first container of the text, up to a member whose name satisfies `is_wanted`. Returns
+/// the offset after that member's colon, or else the size of the text.
+std::size_t visit_parts(std::string_view text, const auto& is_wanted, const auto& visit) {
+  std::string_view name;
+  std::size_t begin = 0;
+  int depth = 0;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    const char each = text[at];
+    if (each == '"') {
+      at = end_of_string(text, at);
+    } else if (each == '[' || each == '{') {
+      if (++depth == 1) begin = at + 1;
+    } else if (each == ']' || each == '}' ? depth-- == 1
+                                          : depth == 1 && (each == ',' || each == ':')) {
+      const std::string_view part = without_white_space(text.substr(begin, at - begin));
+      begin = at + 1;
+      if (each == ':') {
+        name = without_quotes(part);
+        if (is_wanted(name)) return begin;
+      } else if (!part.empty()) {
+        visit(JsonPart{std::exchange(name, {}), part});
+      }
+      if (depth == 0) break;
+    }
+  }
+  return text.size();
+}
+
 void append_sorted(std::string& to, std::string_view value, int depth_left) {
   const bool is_object = value.starts_with('{');
   if (depth_left == 0 || (!is_object && !value.starts_with('['))) {
@@ -47,29 +83,22 @@ std::string JsonPart::decoded_name() const {
   return decoded.is_string() ? decoded.get<std::string>() : written;
 }
 
-std::vector<JsonPart> json_parts(std::string_view container) {
+std::vector<JsonPart> json_parts(std::string_view container,
+                                 std::initializer_list<std::string_view> path) {
   std::vector<JsonPart> parts;
-  std::string_view name;
-  std::size_t begin = 0;
-  int depth = 0;
-  bool is_quoted = false;
-  for (std::size_t at = 0; at < container.size(); ++at) {
-    const char each = container[at];
-    if (is_quoted || each == '"') {
-      if (each == '"') is_quoted = !is_quoted;
-      if (each == '\\') ++at;
-    } else if (each == '[' || each == '{') {
-      if (++depth == 1) begin = at + 1;
-    } else if (each == ']' || each == '}' ? depth-- == 1
-                                          : depth == 1 && (each == ',' || each == ':')) {
-      const std::string_view text = without_white_space(container.substr(begin, at - begin));
-      begin = at + 1;
-      if (each == ':')
-        name = without_quotes(text);
-      else if (!text.empty())
-        parts.push_back({std::exchange(name, {}), text});
-    }
+  for (const std::string_view name : path) {
+    const std::size_t value = visit_parts(
+        container,
+        [name](std::string_view each) {
+          return JsonPart{each, {}}.decoded_name() == name;
+        },
+        [](JsonPart) {});
+    container = without_white_space(container.substr(value));
+    if (!container.starts_with('{') && !container.starts_with('[')) return parts;
   }
+  visit_parts(
+      container, [](std::string_view) { return false; },
+      [&](JsonPart part) { parts.push_back(part); });
   return parts;
 }
 

@@ -3,6 +3,7 @@
 // Splits a JSON object or array without parsing its values. They stay text, because a parsed tree
 // would round integers beyond 64 bits.
 
+#include <initializer_list>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,8 +19,10 @@ struct JsonPart {
   std::string decoded_name() const;
 };
 
-/// Accepts any bytes, and does not recurse, since a client chooses the depth.
-std::vector<JsonPart> json_parts(std::string_view container);
+/// Accepts any bytes, and does not recurse, since a client chooses the depth. With a path, it
+/// splits the member to which those names lead, and reads nothing beyond that member.
+std::vector<JsonPart> json_parts(std::string_view container,
+                                 std::initializer_list<std::string_view> path = {});
 /// Returns an empty text if there is no such member.
 std::string_view json_member(const std::vector<JsonPart>& members, std::string_view name);
 /// Returns the contents of a JSON string, or an empty text for any other value.

@@ -57,8 +57,7 @@ void WorkflowHistory::abridge(std::size_t bytes_max) {
 }
 
 WorkflowOutcome workflow_outcome_in(std::string_view state) {
-  const auto end =
-      json_parts(json_member(json_parts(json_member(json_parts(state), kWorkflowField)), "end"));
+  const auto end = json_parts(state, {kWorkflowField, "end"});
   if (!json_member(end, "result").empty()) return WorkflowOutcome::Returned;
   if (json_member(end, "cancelled") == "true") return WorkflowOutcome::Cancelled;
   return json_member(end, "timed_out") == "true" ? WorkflowOutcome::TimedOut

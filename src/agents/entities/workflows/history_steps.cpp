@@ -25,8 +25,7 @@ bool keeps_histories(const ShardRecords& records) {
 }
 
 std::vector<JsonPart> journal_in(std::string_view state) {
-  return json_parts(
-      json_member(json_parts(json_member(json_parts(state), kWorkflowField)), "journal"));
+  return json_parts(state, {kWorkflowField, "journal"});
 }
 
 bool has_outcome(const JsonPart& entry) {

@@ -107,7 +107,7 @@ void WorkflowRecord::abridge(std::size_t value_bytes_max) {
 }
 
 OpenWait::OpenWait(std::string_view state) {
-  const auto members = json_parts(json_member(json_parts(state), kWorkflowField));
+  const auto members = json_parts(state, {kWorkflowField});
   has_ended_ = !json_member(members, "end").empty();
   const std::vector<JsonPart> journal = json_parts(json_member(members, "journal"));
   const JournalEntry last =

@@ -1,6 +1,7 @@
 #include "runtime/workers/supervision/gathered_reply.hpp"
 
 #include <algorithm>
+#include <cstring>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -14,19 +15,18 @@ namespace ovid::workers {
 
 std::optional<entities::Outcome> gathered_reply(const entities::HandlerInput& input,
                                                 std::uint32_t version) {
-  using entities::json_member;
   using entities::json_parts;
   constexpr std::size_t kWarnedStateBytes = entities::kJsonBytesMax / 2;
+  constexpr std::string_view kName = R"("gather")";  // find() would stop at each quotation mark.
   if (input.event.method != entities::kReplyMethod || !input.state ||
       input.state->version != version)
     return std::nullopt;
   const std::string& before = input.state->json;
   if (before.size() + input.event.arguments.size() >= kWarnedStateBytes ||
-      before.find(R"("gather")") == std::string::npos)
+      !memmem(before.data(), before.size(), kName.data(), kName.size()))
     return std::nullopt;
-  const auto record = json_parts(json_member(json_parts(before), entities::kWorkflowField));
-  const auto members = json_parts(json_member(record, "gather"));
-  const auto journal = json_parts(json_member(record, "journal"));
+  const auto members = json_parts(before, {entities::kWorkflowField, "gather"});
+  const auto journal = json_parts(before, {entities::kWorkflowField, "journal"});
   const std::size_t position = entities::replied_position(input.event).value_or(journal.size());
   const auto member =
       std::ranges::find(members, std::to_string(position), &entities::JsonPart::value);

@@ -11,6 +11,7 @@ unit_entities = files(
   'host/provisional_deadlines_test.cpp',
   'host/replies_test.cpp',
   'images_test.cpp',
+  'json/parser_test.cpp',
   'relay/adaptive_concurrency_test.cpp',
   'relay/relay_test.cpp',
   'relay/tasks_test.cpp',
