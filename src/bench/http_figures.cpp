@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 #include <thread>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -80,8 +81,8 @@ async def increment(task: ovid.Task, number: int) -> int:
 
 class Steps(ovid.Workflow):
     @ovid.public
-    async def start(self, number: int) -> int:
-        for _ in range(3):
+    async def start(self, number: int, steps: int = 3) -> int:
+        for _ in range(steps):
             number = await self.run(increment, number)
         return number
 
@@ -260,19 +261,25 @@ HttpSamples measure_orders(const Choice& choice, const std::string& shop) {
   return measure_many_clients(choice, grid, orders, "shop", "order");
 }
 
-/// Returns the grid of kPythonWorkflows, which it writes to `code`.
-ServiceGrid start_workflow_grid(const Choice& choice, const Folder& code) {
+/// Returns the shape of a grid with kPythonWorkflows, which it writes to `code`.
+StoreShape python_workflows(const Folder& code) {
   app::write_file(code.path() + "/workflows.py", kPythonWorkflows);
-  return ServiceGrid(choice, {.application = "python:workflows", .code = code.path()});
+  return {.application = "python:workflows", .code = code.path()};
+}
+
+Choice other_build_of(Choice choice) {
+  choice.program = choice.against;
+  return choice;
 }
 
 std::string number_argument(std::int64_t number) {
   return fmt::format(R"({{"number":{}}})", number);
 }
 
-std::vector<HttpCall> ovid_steps(std::int64_t number) {
-  return {{fmt::format("/Steps/{}/start?wait=30", number), number_argument(number),
-           fmt::format(R"({{"status":"completed","result":{}}})", number + 3)}};
+std::vector<HttpCall> ovid_steps(int steps, std::int64_t number) {
+  return {{fmt::format("/Steps/{}/start?wait=50", number),
+           fmt::format(R"({{"number":{},"steps":{}}})", number, steps),
+           fmt::format(R"({{"status":"completed","result":{}}})", number + steps)}};
 }
 
 /// Restate's ingress may repeat the request while a partition gets a leader, and then rejects it as
@@ -291,6 +298,23 @@ HttpSamples measure_steps(const Choice& choice, const Servers& servers, const Ht
   load.run_until_job(std::int64_t{4} * kHttpClients);
   HttpSamples samples = measure_many_clients(choice, servers, load, "workflow", "run");
   for (Row& row : measure_one_client(choice, load, "workflow")) samples.push_back(std::move(row));
+  return samples;
+}
+
+HttpSamples measure_long_workflows(const Choice& choice, const StoreShape& shape) {
+  const ServiceGrid grid(choice, shape);
+  int steps = 3;
+  HttpLoad load(grid.ports(), [&](std::int64_t number) { return ovid_steps(steps, number); });
+  load.run_until_job(std::int64_t{4} * kHttpClients);
+  HttpSamples samples;
+  for (const auto& [length, clients, runs] : {std::tuple{100, 16, 16}, {100, 1, 4}, {1000, 1, 1}}) {
+    steps = length;
+    const Seconds before = grid.usage().processor_time;
+    load.run_until_job(load.jobs() + runs, clients);
+    const Seconds time = (grid.usage().processor_time - before) / runs;
+    samples.push_back(http_row(fmt::format("{} steps, {} conn.", steps, clients), "ms CPU/run",
+                               1e3 * time.count()));
+  }
   return samples;
 }
 
@@ -354,6 +378,15 @@ void add_restate_rows(const std::vector<HttpContender>& restate, const HttpConte
   for (const HttpContender& each : restate) table.add(each.rows[index]);
   table.add_ratio(python.rows[index],
                   better_restate_row(restate[0].rows[index], restate[1].rows[index]));
+}
+
+/// Adds the row with that index, and its ratio to the baseline's if that has been measured.
+void add_compared_rows(const HttpContender& own, const HttpContender& baseline, std::size_t index,
+                       Table& table) {
+  table.add(own.rows[index]);
+  if (baseline.rows.empty()) return;
+  table.add(baseline.rows[index]);
+  table.add_ratio(own.rows[index], baseline.rows[index]);
 }
 
 /// One kind of write, which a single client repeats.
@@ -466,17 +499,39 @@ void measure_workflows(const Choice& choice, Table& table) {
     return measure_steps(choice, RestateCluster(choice, partitions, std::chrono::seconds(0)),
                          restate_steps);
   });
-  HttpContender python{
-      "ovid", [&] { return measure_steps(choice, start_workflow_grid(choice, code), ovid_steps); }};
+  const auto measure = [shape = python_workflows(code)](const Choice& build) {
+    return measure_steps(build, ServiceGrid(build, shape), std::bind_front(ovid_steps, 3));
+  };
+  HttpContender python{"ovid", std::bind_front(measure, choice)};
+  HttpContender baseline{"the other", std::bind_front(measure, other_build_of(choice))};
   for (int round = 0; round < choice.rounds; ++round) {
     for (HttpContender& each : restate) each.run_round();
     python.run_round();
+    if (!choice.against.empty()) baseline.run_round();
   }
   for (std::size_t i = 0; i < python.rows.size(); ++i) {
-    table.add(python.rows[i]);
+    add_compared_rows(python, baseline, i, table);
     add_restate_rows(restate, python, i, table);
   }
   if (restate.empty()) table.skip("Restate's workflows", std::string(kHowToInstallRestate));
+}
+
+void measure_journals(const Choice& choice, Table& table) {
+  if (!serves_python(choice, "journals", table)) return;
+  const Folder code(choice.folder);
+  std::vector<std::pair<std::string, StoreShape>> applications{{"ovid", python_workflows(code)}};
+  for (const std::string& type : choice.counters)
+    applications.push_back({type, {.application = type, .code = choice.counter_directory}});
+  for (const auto& [name, shape] : applications) {
+    HttpContender own{name, std::bind_front(measure_long_workflows, choice, shape)};
+    HttpContender baseline{"the other",
+                           std::bind_front(measure_long_workflows, other_build_of(choice), shape)};
+    for (int round = 0; round < choice.rounds; ++round) {
+      own.run_round();
+      if (!choice.against.empty()) baseline.run_round();
+    }
+    for (std::size_t i = 0; i < own.rows.size(); ++i) add_compared_rows(own, baseline, i, table);
+  }
 }
 
 void measure_waiting(const Choice& choice, Table& table) {
@@ -484,7 +539,7 @@ void measure_waiting(const Choice& choice, Table& table) {
   constexpr std::int64_t kWoken = 100;
   if (!serves_python(choice, "waiting", table)) return;
   const Folder code(choice.folder);
-  const ServiceGrid grid = start_workflow_grid(choice, code);
+  const ServiceGrid grid(choice, python_workflows(code));
   HttpLoad starts(grid.ports(), [](std::int64_t number) {
     return std::vector<HttpCall>{
         {fmt::format("/Waiter/{}/start", number), number_argument(number)}};
@@ -516,10 +571,8 @@ void measure_http(const Choice& choice, Table& table) {
   for (const std::string& type : choice.counters)
     others.push_back(ovid_counters(choice, type, type, choice.counter_directory));
   HttpContender python = ovid_counters(choice, "ovid", "python:counter", code.path() + "/counter");
-  Choice other_build = choice;
-  other_build.program = choice.against;
-  HttpContender baseline =
-      ovid_counters(other_build, "the other", "python:counter", code.path() + "/counter");
+  HttpContender baseline = ovid_counters(other_build_of(choice), "the other", "python:counter",
+                                         code.path() + "/counter");
   HttpContender shop{"ovid",
                      [&] { return measure_orders(choice, code.path() + "/examples/shop"); }};
   for (int round = 0; round < choice.rounds; ++round) {

@@ -1,6 +1,7 @@
 #pragma once
 // Applications behind the HTTP gateway: counters and workflows against Restate, the orders of the
-// shop, tables against a counter, and workflows that wait (docs/internals/benchmark.md).
+// shop, tables against a counter, and workflows that are long or wait
+// (docs/internals/benchmark.md).
 
 #include <functional>
 #include <string>
@@ -25,6 +26,7 @@ bool serves_python(const Choice& choice, const char* figure, Table& table);
 void measure_http(const Choice& choice, Table& table);
 void measure_tables(const Choice& choice, Table& table);
 void measure_workflows(const Choice& choice, Table& table);
+void measure_journals(const Choice& choice, Table& table);
 void measure_waiting(const Choice& choice, Table& table);
 
 }  // namespace ovid::bench

@@ -28,6 +28,7 @@ void run(const bench::Options& options) {
                         choice.figures.contains(bench::Figure::Values) ||
                         choice.figures.contains(bench::Figure::Http) ||
                         choice.figures.contains(bench::Figure::Workflows) ||
+                        choice.figures.contains(bench::Figure::Journals) ||
                         choice.figures.contains(bench::Figure::Waiting) ||
                         choice.figures.contains(bench::Figure::Tables) ||
                         choice.figures.contains(bench::Figure::Listeners);

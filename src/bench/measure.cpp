@@ -257,6 +257,7 @@ void measure(const Choice& choice, Table& table) {
   if (choice.figures.contains(Figure::Workflows) ||
       (choice.figures.contains(Figure::Http) && !choice.rates_only))
     measure_workflows(choice, table);
+  if (choice.figures.contains(Figure::Journals)) measure_journals(choice, table);
   if (choice.figures.contains(Figure::Waiting)) measure_waiting(choice, table);
   if (choice.figures.contains(Figure::Tables)) measure_tables(choice, table);
   if (choice.figures.contains(Figure::Listeners)) measure_listeners(choice, table);

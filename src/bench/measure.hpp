@@ -41,6 +41,7 @@ enum class Figure : std::uint8_t {
   Http,
   Tables,
   Workflows,
+  Journals,
   Waiting,
   Listeners,
   Overload,

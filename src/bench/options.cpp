@@ -47,6 +47,7 @@ const std::map<std::string, Figure> kFigures{{"one", Figure::One},
                                              {"http", Figure::Http},
                                              {"tables", Figure::Tables},
                                              {"workflows", Figure::Workflows},
+                                             {"journals", Figure::Journals},
                                              {"waiting", Figure::Waiting},
                                              {"listeners", Figure::Listeners},
                                              {"overload", Figure::Overload},
@@ -134,7 +135,8 @@ void declare(CLI::App& command, Choice& choice) {
       .shown_default(choice.folder);
   app::add(command, "--against", "FILE",
            take_path(choice.against, std::filesystem::exists, "does not exist"),
-           "another ovid executable to compare with in one, all, redis, http and distance");
+           "another ovid executable to compare with in one, all, redis, http, workflows, journals "
+           "and distance");
   app::add(command, "--restate", "DIR",
            take_path(choice.restate, std::filesystem::is_directory, "is not a directory"),
            "compare `http` and `workflows` with the Restate server and SDK in DIR/node_modules");
@@ -145,7 +147,8 @@ void declare(CLI::App& command, Choice& choice) {
           if (text.empty()) app::refuse(called, text, "is not an application type");
         choice.counters = texts;
       },
-      "another application for `http` and `tables` to measure beside Python's; may be repeated");
+      "another application for `http`, `tables` and `journals` to measure beside Python's; may be "
+      "repeated");
   app::add(command, "--counter-dir", "DIR",
            take_path(choice.counter_directory, std::filesystem::is_directory, "is not a directory"),
            "directory with the code of each --counter")
@@ -177,7 +180,7 @@ std::variant<Options, app::Answer> parse(int argc, const char* const* argv) {
       "services; failover, absent, resp, pipeline, redis, size, curve, changes, shards, slow, "
       "values, repair, restart: the store of a service file; http: applications over HTTP; "
       "tables: writes to their tables; workflows: that part of http; "
-      "waiting: the cost of workflows that wait; "
+      "journals, waiting: the cost of long workflows, and of those that wait; "
       "listeners: the time for a change to reach many streams, and the cost of idle ones; "
       "overload: an application under twice its capacity, and after a stall; "
       "distance: an application with distant replicas and costly handlers; "

@@ -94,6 +94,16 @@ class HttpBenchTest(unittest.TestCase):
         self.assertIn(runs["ovid, 300 at 1 box"], range(1, 10))
 
     @unittest.skipUnless(LONG, "in suite long")
+    def test_long_workflows_are_compared_with_another_build(self):
+        done = self.bench("--against", pathlib.Path(OVID_BENCH).with_name("ovid"),
+                          figure="journals")
+        self.assertEqual(
+            [(row["figure"], row["of"]) for row in json.loads(done.stdout) if row["median"] > 0],
+            [(figure, of)
+             for figure in ("100 steps, 16 conn.", "100 steps, 1 conn.", "1000 steps, 1 conn.")
+             for of in ("ovid", "the other", "ovid / the other")])
+
+    @unittest.skipUnless(LONG, "in suite long")
     def test_an_overload_is_rejected_and_a_stall_ends(self):
         rows = json.loads(self.bench("--seconds", "3", figure="overload").stdout)
         self.assertLessEqual({"overload, rate", "overload, rejected, p99", "overload, recovery"},

@@ -40,16 +40,16 @@ void expect_refused(const std::vector<const char*>& words, const std::string& wh
 }
 
 TEST(BenchOptions, WithoutAFigureEveryFigureIsMeasured) {
-  EXPECT_EQ(
-      choice_of({}).figures,
-      (std::set{
-          Figure::One,      Figure::All,     Figure::Latency,   Figure::Startup,   Figure::Crash,
-          Figure::Stop,     Figure::Idle,    Figure::Store,     Figure::Get,       Figure::Watch,
-          Figure::Service,  Figure::Commits, Figure::Failover,  Figure::Absent,    Figure::Resp,
-          Figure::Pipeline, Figure::Size,    Figure::Curve,     Figure::Changes,   Figure::Shards,
-          Figure::Slow,     Figure::Repair,  Figure::Restart,   Figure::Redis,     Figure::Http,
-          Figure::Tables,   Figure::Waiting, Figure::Workflows, Figure::Listeners, Figure::Overload,
-          Figure::Mesh,     Figure::Traffic, Figure::Values,    Figure::Distance}));
+  EXPECT_EQ(choice_of({}).figures,
+            (std::set{Figure::One,       Figure::All,      Figure::Latency, Figure::Startup,
+                      Figure::Crash,     Figure::Stop,     Figure::Idle,    Figure::Store,
+                      Figure::Get,       Figure::Watch,    Figure::Service, Figure::Commits,
+                      Figure::Failover,  Figure::Absent,   Figure::Resp,    Figure::Pipeline,
+                      Figure::Size,      Figure::Curve,    Figure::Changes, Figure::Shards,
+                      Figure::Slow,      Figure::Repair,   Figure::Restart, Figure::Redis,
+                      Figure::Http,      Figure::Tables,   Figure::Waiting, Figure::Workflows,
+                      Figure::Listeners, Figure::Overload, Figure::Mesh,    Figure::Traffic,
+                      Figure::Values,    Figure::Distance, Figure::Journals}));
   EXPECT_EQ(choice_of({"one", "start", "one"}).figures, (std::set{Figure::One, Figure::Startup}));
 }
 
