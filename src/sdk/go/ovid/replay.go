@@ -65,7 +65,7 @@ type handle struct {
 	position int
 	label    string
 	result   *codec // is nil for a method without a result
-	site     site   // is 0 unless the step findsSites
+	site     site   // is 0 unless the handle is new, or its step has looked for it
 	isRead   bool
 	isNew    bool   // whether this replay has started it
 	event    string // If this is not empty, the handle only stands for that member of a First.
@@ -234,12 +234,12 @@ func (c *WorkflowContext) do(what string, use func()) (mayExit bool) {
 }
 
 // isOwnGoroutine returns whether the caller runs a workflow's function. A walk of the stack costs
-// more than the rest of a use, so a box trusts the only setting that Go keeps for each goroutine.
-// New goroutines do not inherit it.
+// more than the rest of a use. So for code that an earlier step has run, a box trusts the only
+// setting that Go keeps for each goroutine. New goroutines do not inherit it.
 func (c *WorkflowContext) isOwnGoroutine() bool {
 	isMarked := debug.SetPanicOnFault(false)
 	debug.SetPanicOnFault(isMarked)
-	return isMarked && c.isInBox() || isReplay(callers())
+	return isMarked && c.isInBox() && c.awaits < c.record.Awaits || isReplay(callers())
 }
 
 // isInBox is false in sim, in explore, in a sandbox and in a dry run.
@@ -388,7 +388,9 @@ func (c *WorkflowContext) wait(wanted entry, timeout func() time.Duration, subje
 func (c *WorkflowContext) newHandle(e *entry, label string, result *codec) *handle {
 	h := &handle{replay: c, entry: e, position: c.position - 1, label: label, result: result,
 		isNew: c.position > c.known}
-	if c.step.findsSites {
+	if lost := c.step.lost; lost != nil && lost.position == h.position {
+		lost.site = c.site()
+	} else if h.isNew {
 		h.site = c.site()
 	}
 	c.handles = append(c.handles, h)
@@ -459,13 +461,11 @@ func (c *WorkflowContext) checkEnd(isRestart bool) error {
 }
 
 // lostOutcome returns the error for a handle that the function has not read. Only that error needs
-// the site of a handle, which is too slow to find in each replay, so a further replay finds it.
+// the site of an old handle, which is too slow to find in each replay, so a further replay finds it.
 func (s *workflowStep) lostOutcome(h *handle) error {
-	if !s.findsSites {
-		s.findsSites, s.record.Awaits = true, math.MaxInt // It must not log again.
-		if _, err := s.replay(); err != nil {
-			return err
-		}
+	if h.site == 0 && s.lost == nil {
+		s.lost, s.record.Awaits = h, math.MaxInt // It must not log again.
+		_, _ = s.replay()
 	}
 	if h.hasEnded() && h.entry.Outcome.GaveUp != nil {
 		return fmt.Errorf("the outcome of %s (%s) would be lost: it is an ovid.GaveUp, so the work "+

@@ -151,8 +151,8 @@ type workflowStep struct {
 	record *record
 	fields string // has the JSON of the fields as of the latest await
 
-	pending    []string // is as in the worker protocol
-	findsSites bool     // whether a replay notes where each handle begins
+	pending []string // is as in the worker protocol
+	lost    *handle  // the unread handle whose site a further replay looks for
 }
 
 func newWorkflowStep(ctx *Context, workflow reflect.Value) (s *workflowStep, err error) {

@@ -481,10 +481,13 @@ func TestASignalHasNoRandomNumbers(t *testing.T) {
 // replyInBox starts the workflow as the worker of a box does.
 func replyInBox(f func(*Job, *WorkflowContext) error) *reply {
 	body.Store(f)
+	return stepInBox(item{Method: "work", Arguments: "[]"})
+}
+
+func stepInBox(event item) *reply {
 	p := must(compile(jobs, 1))
-	p.isWorker = true
-	return replyFrom(p, request{Type: "handle",
-		item: item{EntityType: "Job", EntityKey: "k", Method: "work", Arguments: "[]"}})
+	p.isWorker, event.EntityType, event.EntityKey = true, "Job", "k"
+	return replyFrom(p, request{Type: "handle", item: event})
 }
 
 func TestOnlyTheFunctionsGoroutineMayUseTheContextInABox(t *testing.T) {
@@ -499,6 +502,7 @@ func TestOnlyTheFunctionsGoroutineMayUseTheContextInABox(t *testing.T) {
 		}
 	}
 	expect(t, "another one", replyInBox(elsewhere(false)), "in another goroutine (workflow_test.go:")
+	expect(t, "a marked one", replyInBox(elsewhere(true)), "in another goroutine")
 	_, err := startJob(elsewhere(true))
 	expect(t, "a marked one in a test", fmt.Sprint(err), "in another goroutine")
 	expect(t, "its own without the mark", replyInBox(func(_ *Job, ctx *WorkflowContext) error {
@@ -519,11 +523,24 @@ func TestALostOutcomeHasItsLineAndRepeatsNoLog(t *testing.T) {
 		t.Error(rep.Log)
 	}
 	runs := 0
+	sleeper := func(_ *Job, ctx *WorkflowContext) error {
+		place = nextLine()
+		Run(ctx, price, "tea")
+		err := ctx.Sleep(1)
+		ctx.Logf(Info, "once")
+		runs++
+		Run(ctx, price, fmt.Sprint(runs))
+		return err
+	}
+	asleep := replyInBox(sleeper)
+	rep = stepInBox(item{Method: timeoutMethod, Arguments: asleep.Timers[0].Arguments,
+		State: asleep.State, StateVersion: 1})
+	if expect(t, "old", rep, "the task price "+place+" would be lost"); len(rep.Log) != 1 {
+		t.Error(rep.Log)
+	}
 	expect(t, "not deterministic", replyInBox(func(_ *Job, ctx *WorkflowContext) error {
-		started := Run(ctx, price, "tea")
-		if runs++; runs > 1 {
-			_, _ = started.Await(ctx)
-		}
+		runs++
+		Run(ctx, price, fmt.Sprint(runs))
 		return nil
-	}), "the task price (unknown) would be lost", `!"state"`)
+	}), "the task price (workflow_test.go:", "would be lost", `!"state"`)
 }

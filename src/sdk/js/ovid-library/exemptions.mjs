@@ -15,12 +15,11 @@ const LOGGING_PACKAGE =
 const LOGGER_CALL = /(\blog|Log)(ger)?\b.*\.(log|trace|debug|info|warn|error|fatal)$/;
 const COMMENT = /\/\/\s*ovid:\s*(.*?)\s*(?: -- .*|\/\/.*)?$/;
 const ACCEPTANCE = /^accept (clock|random)(?: in (\S+))?$/;
-const CACHED_BYTES_MAX = 16 * 2 ** 20;
+const STACKS_BYTES_MAX = 16 * 2 ** 20;
 const CHARACTER_BYTES = 32; // A bound on what a Stack has for each character of its text.
 
-/** Remembers the results of a function of a stack, or of the path of one of the program's files. */
-function cached(compute) {
-  const results = new Cache(CACHED_BYTES_MAX);
+/** Remembers the results of a function of one string. A Map suffices for the program's own files. */
+function cached(compute, results = new Map()) {
   return (key) => {
     let result = results.get(key);
     if (!result) results.set(key, (result = compute(key)), CHARACTER_BYTES * key.length);
@@ -171,5 +170,5 @@ class Stack {
   }
 }
 
-export const stackOf = cached((text) => new Stack(text));
+export const stackOf = cached((text) => new Stack(text), new Cache(STACKS_BYTES_MAX));
 export const currentStack = () => stackOf(stackTrace());

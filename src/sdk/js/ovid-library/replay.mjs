@@ -112,7 +112,7 @@ class HandleWait {
     this.isNew = isNew;
     this.text = text;
     this.task = task;
-    this.site = replay.thread.site();
+    this.site = undefined;
     this.isReady = entry.outcome !== undefined;
   }
 
@@ -442,7 +442,10 @@ export class Replay {
   /** `begin` passes the handle's entry, and returns its wait. */
   #handle(begin) {
     const wait = this.thread.guarded(begin);
-    if (wait) this.#handles.push(wait);
+    if (wait) {
+      wait.site = this.thread.site();
+      this.#handles.push(wait);
+    }
     return new Handle(this, wait ?? NEVER);
   }
 

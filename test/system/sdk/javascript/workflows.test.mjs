@@ -94,6 +94,17 @@ for (const [message, body] of MISTAKES) {
   });
 }
 
+test("the stack of a handle leaves most of its frames to the author's packages", async (t) => {
+  const { stackTraceLimit } = Error;
+  t.after(() => Object.assign(Error, { stackTraceLimit }));
+  Error.stackTraceLimit = 4;
+  const body = async (w) => void w.run(charge, 1);
+  await assert.rejects(sandboxOf(body).call.go(), ({ message }) => {
+    assert(lineIn(message).includes(String(body)), message);
+    return true;
+  });
+});
+
 test("an answer and the result keep the type of a refusal", async () => {
   for (const Class of [ovid.TimedOut, ovid.Cancelled, ovid.Refused]) {
     const flow = sandboxOf(async (w) => await w.call(w.constructor, "child").go());

@@ -6,6 +6,7 @@ import dataclasses
 import datetime
 import decimal
 import gc
+import itertools
 import json
 import os
 import re
@@ -20,7 +21,7 @@ import ovid
 import pytest
 from ovid._applications.application import Application
 from ovid._base.importing import LoadError
-from ovid._native import End
+from ovid._native import End, Question
 from ovid._workflows import journal_text
 from ovid._workflows.cache import Cache
 from support import ROOT, TIMEOUT
@@ -443,6 +444,25 @@ def test_a_worker_names_the_line_of_a_forgotten_await(load, line, error):
                                  lambda *_: 7, None)
     assert outcome.end == End.FAILED and f"{error} (flows.py:10)" in outcome.text.decode()
     assert [text for _, text in outcome.log] == [b"once"] and "During" not in outcome.traceback
+
+
+def test_the_search_for_that_line_draws_the_same_random_numbers(load):
+    application = load("""
+        @ovid.task(timeout=1)
+        def look(task: ovid.Task) -> None: ...
+
+        class A(ovid.Workflow):
+            async def go(self) -> None:
+                handle = self.run(look)
+                if self.random.randrange(2):
+                    await handle
+        """)
+    draws = itertools.count()
+    outcome = application.handle(
+        "A", "k", "go", b"[]", None, 0,
+        lambda question, _: next(draws) if question == Question.CHOOSE else 7, None)
+    assert outcome.end == End.FAILED and "the task look (flows.py:8)" in outcome.text.decode()
+    assert next(draws) == 1
 
 
 LOOP = """

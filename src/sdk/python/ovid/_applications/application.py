@@ -249,8 +249,10 @@ class Application:
         kind = self.types.get(type_name)
         handler = kind.handlers.get(method) if kind else None
         is_query = bool(handler and handler.access == Access.QUERY)
-        step = Step(key, environment, is_query, self._members, reply_to, self.is_tested, pending,
-                    state, notes_places or self.is_tested)
+        notes_places |= self.is_tested
+        first, again = (environment,) * 2 if notes_places else repeating_choices(environment)
+        step = Step(key, first, is_query, self._members, reply_to, self.is_tested, pending, state,
+                    notes_places)
         values = None
         try:
             if not kind or not handler:
@@ -274,8 +276,8 @@ class Application:
                            refusal_class=class_names(error) if has_class else "")
         else:
             return _outcome_of(step, text, after, changes)
-        return self.handle(type_name, key, method, arguments, state, version, environment, read,
-                           reply_to, pending, notes_places=True)
+        return self.handle(type_name, key, method, arguments, state, version, again, read, reply_to,
+                           pending, notes_places=True)
 
     @functools.cached_property
     def _variables(self) -> list[Variable]:

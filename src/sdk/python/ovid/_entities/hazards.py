@@ -87,7 +87,7 @@ def watch_calls() -> None:
 
 
 def stop_watching() -> bool:
-    """Returns whether calls were watched. Ovid's own costly functions pause that slowdown."""
+    """Returns whether calls were watched, so that a costly function of Ovid can resume that."""
     if was_watching := sys.getprofile() is _inspect_call:
         sys.setprofile(None)
     return was_watching

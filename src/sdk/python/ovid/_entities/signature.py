@@ -87,7 +87,7 @@ class Signature:
         self._has_records = any(each.form.has_records for each in self.parameters)
         self._exact_types = [each.form.exact for each in self.parameters]
         self._has_defaults = any(each.default for each in self.parameters)
-        # This gives the only one of the `journal_forms` of small plain arguments, or else None.
+        # Small scalar arguments have a single journal form. For all others, this returns None.
         self.small_form = scalars_writer([None] if self._has_defaults else self._exact_types,
                                          LARGE_LENGTH)
         self._has_objects = not all(each.form.exact for each in self.parameters)

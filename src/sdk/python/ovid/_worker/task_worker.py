@@ -92,7 +92,7 @@ class TaskWorker:
         self._lock = threading.Lock()  # It guards the next two, which are by the task's id.
         self._running: dict[str, list[_Attempt]] = {}
         self._postponed: dict[str, OtherCode] = {}
-        self._unstarted: list[_Attempt] = []  # They wait for `flush`.
+        self._unstarted: list[_Attempt] = []  # Only `start` and `flush` use it, on one thread.
 
     def watch(self) -> None:
         """Starts a thread that reports the timeouts of attempts that do not end."""
@@ -204,7 +204,6 @@ class TaskWorker:
 
     def _await(self, attempt: _Attempt, coroutine: Coroutine[Any, Any, object],
                on_done: "Callable[[Future[object]], None] | None" = None) -> None:
-        """An attempt that never suspends needs no timer, and replies before the next begins."""
         import asyncio
 
         def finish(future: "Future[object]") -> None:
@@ -215,6 +214,7 @@ class TaskWorker:
             self._return(attempt, value)
 
         def follow() -> None:
+            """An attempt that never suspends needs no timer, and replies before the next begins."""
             if future.done():
                 return (on_done or finish)(future)
             timer = loop.call_at(begun + timeout, future.cancel, f"timed out after {timeout:g} s")

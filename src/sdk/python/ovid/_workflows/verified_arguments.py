@@ -8,7 +8,7 @@ from .._values.json_form import from_json, to_json
 from .cache import Cache
 
 _BYTES_MAX = 32 * 2**20
-# This has the workflow's key, and the position, the name and the checksum of one of its entries.
+# The workflow's key, and the position, the name and the checksum of one of its entries.
 Identity = tuple[str, int, str, int]
 
 
