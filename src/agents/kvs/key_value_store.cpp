@@ -127,7 +127,9 @@ void KeyValueStore::answer(const agent::Delivery& request, agent::Effects& effec
   settings.runs_scripts = runs_scripts_;
   const redis::Rules rules = redis::rules_of(level_);
   const bool is_call = request.port.value >= agent::kFirstCallPort;
-  if (is_call && rules.allows_large_replies) settings.reply_bytes_max = agent::kLargeReplyBytesMax;
+  const bool is_joined = rules.limits_joined_replies && range == agent::SlotRange{};
+  if (is_call && rules.allows_large_replies && !is_joined)
+    settings.reply_bytes_max = agent::kLargeReplyBytesMax;
   if (!is_call && rules.refuses_misrouted_messages && !settings.owns_all_slots &&
       !serves(store_scope(request.contents, level_).slots))
     return effects.send(agent::Route{{request.port.value}}, kMisrouted);

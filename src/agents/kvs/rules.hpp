@@ -46,6 +46,9 @@ struct Rules {
 
   /// Snapshots and exported slots have small collections in the pages of their keys.
   bool exports_packed_collections;
+
+  /// A request that names all slots gets no large reply, because its reads can be repeated singly.
+  bool limits_joined_replies;
 };
 
 constexpr Rules rules_of(agent::Level level) {
@@ -69,7 +72,9 @@ constexpr Rules rules_of(agent::Level level) {
           .pages_backlogs = level >= agent::kFullStoreJobsLevel,
           .corrects_group_counters = level >= agent::kFullStoreJobsLevel,
 
-          .exports_packed_collections = level >= agent::kPackedLevel};
+          .exports_packed_collections = level >= agent::kPackedLevel,
+
+          .limits_joined_replies = level >= agent::kJoinedReadsLevel};
 }
 
 }  // namespace ovid::agents::redis

@@ -16,14 +16,6 @@ namespace {
 constexpr std::string_view kBlank = " \t\r\n\f,";
 constexpr std::string_view kEndsOfWords = " \t\r\n\f,;\\\"()[]{}";
 
-void append_utf8(std::string& text, unsigned code) {
-  const auto add = [&text](unsigned byte) { text += static_cast<char>(byte); };
-  if (code < 0x80) return add(code);
-  int trailing = code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-  add(0xff80U >> trailing | code >> 6 * trailing);
-  while (trailing-- > 0) add(0x80 | (code >> 6 * trailing & 0x3f));
-}
-
 /// Equal numbers get one spelling: +1 and 1N become 1; 1.50 and 15e-1 become 1.5.
 std::string canonical_word(std::string_view word) {
   constexpr std::string_view kDigits = "0123456789";
@@ -167,7 +159,7 @@ void EdnReader::unescape(std::string& text) {
       *this = ahead;
     }
   }
-  append_utf8(text, code);
+  base::write_utf8(std::back_inserter(text), code);
 }
 
 unsigned EdnReader::code_unit() {

@@ -90,6 +90,10 @@ inline constexpr Level kDeltaLevel = 7;
 /// Programs that support this level purge their disks, whatever the level of their grid.
 inline constexpr Level kPurgeLevel = 7;
 
+/// A store keeps its reply within one message if the request names all slots. The call that joins a
+/// client's pipelined reads does that.
+inline constexpr Level kJoinedReadsLevel = 8;
+
 /// A second base class for a built-in agent whose treatment of an input depends on the level. An
 /// agent that is never given one, as under a JSON configuration, stays at kFirstLevel.
 class Leveled {

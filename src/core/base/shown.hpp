@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <iterator>
 #include <string>
 #include <string_view>
 
@@ -44,6 +45,14 @@ inline Character first_character(std::string_view text) {
   for (std::size_t at = 2; at < size; ++at)
     if (byte(at) < 0x80 || byte(at) > 0xbf) return {at, false};
   return {size, true};
+}
+
+/// Writes a code point as UTF-8, and returns the end of the output.
+auto write_utf8(std::output_iterator<char> auto to, char32_t code) {
+  const int more = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
+  *to++ = static_cast<char>(more == 0 ? code : 0xff80U >> more | code >> 6 * more);
+  for (int i = more - 1; i >= 0; --i) *to++ = static_cast<char>(0x80 | (code >> 6 * i & 0x3f));
+  return to;
 }
 
 /// How many bytes the character has with which the text begins: 1..4, or 0 if it is none of UTF-8

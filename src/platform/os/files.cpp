@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 
 #include "core/base/cannot_start.hpp"
+#include "core/base/shown.hpp"
 #include "platform/disk/descriptor.hpp"
 
 namespace ovid::app {
@@ -21,9 +22,7 @@ namespace {
 
 void append_code_point(std::string& text, std::uint32_t code) {
   if (code > 0x10ffff || (code >= 0xd800 && code < 0xe000)) code = 0xfffd;
-  const int more = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-  text += static_cast<char>(more == 0 ? code : (0xff80U >> more) | (code >> (6 * more)));
-  for (int i = more - 1; i >= 0; --i) text += static_cast<char>(0x80 | ((code >> (6 * i)) & 0x3f));
+  base::write_utf8(std::back_inserter(text), code);
 }
 
 /// `width` is the size of a code unit in bytes.

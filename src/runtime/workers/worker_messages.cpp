@@ -56,7 +56,7 @@ std::string reply_json(const nlohmann::json& object, std::string_view name,
       kTypeError, fmt::format("the field {} is not JSON: {}", name, base::shown(text)), nullptr);
 }
 
-/// A state has a quotation mark every few bytes, so this neither searches for them nor branches.
+/// A state has a quotation mark every few bytes, so this escapes them without a branch.
 void append_quoted(std::string& to, std::string_view text) {
   constexpr std::size_t kPieceBytes = 1024;
   std::array<char, kPieceBytes * std::string_view("\\u0000").size()> piece;
@@ -77,7 +77,7 @@ void append_quoted(std::string& to, std::string_view text) {
   to += '"';
 }
 
-/// Writes nine decimals, for which fmt takes ten times as long.
+/// Writes nine decimals, which is slow with fmt.
 void append_seconds(std::string& to, double seconds) {
   std::array<char, 32> digits{};
   to.append(digits.data(),

@@ -36,15 +36,6 @@ constexpr auto kJsonEscapes = [] {
   return bytes;
 }();
 
-char* write_utf8(char* to, std::uint32_t code) {
-  constexpr std::array<std::uint32_t, 4> kFirstBits{0, 0xc0, 0xe0, 0xf0};
-  const std::size_t more = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-  *to++ = static_cast<char>(kFirstBits.at(more) | code >> 6 * more);
-  for (std::size_t left = more; left > 0; --left)
-    *to++ = static_cast<char>(0x80 | (code >> 6 * (left - 1) & 0x3f));
-  return to;
-}
-
 /// Each function that reads something returns false if the text is malformed there.
 class JsonParser {
  public:
@@ -170,7 +161,7 @@ class JsonParser {
         at_ = at;
         const auto code = read_code_point();
         if (!code) return false;
-        to = write_utf8(to, *code);
+        to = base::write_utf8(to, *code);
         at = at_;
       } else {
         const base::Character character = base::first_character({at, end});

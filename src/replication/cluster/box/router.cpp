@@ -130,6 +130,7 @@ Result shutdown_result(const std::string& box, Outcome outcome) {
 bool Router::can_join_reads(const std::string& agent) const {
   // A recording is checked command by command. A simulated run must not depend on being traced.
   if (box_.settings.trace && !box_.settings.observer) return false;
+  if (box_.latest.level < agent::kJoinedReadsLevel) return false;
   const Assignment owner = box_.latest.owner(agent, {});
   if (owner.group == 0 || owner.slots != agent::SlotRange{} || owner.moving) return false;
   const Kind* const kind = kind_of(agent);
@@ -351,8 +352,10 @@ void Router::send(Ticket ticket, Client& client, const Kind& kind, GroupId turn)
                                                   " is overloaded; it has too many open calls"});
   }
 
-  const std::string_view text =
-      is_part ? call.parts->narrow(kind, call.request, owner.slots) : call.request;
+  // A large reply to a joined call would take the room for the replies to other clients.
+  const std::string joined = call.is_joined() ? kind.traits.narrow(call.request, {}) : "";
+  std::string_view text = call.is_joined() ? joined : std::string_view(call.request);
+  if (is_part) text = call.parts->narrow(kind, call.request, owner.slots);
   call.slots = owner.slots;
   call.exclusive = is_part || (call.slots.end - call.slots.first > 1 &&
                                is_losing_slots(box_.latest, owner.group));
@@ -372,8 +375,7 @@ void Router::complete(Ticket ticket, Result result) {
   RoutedCall& call = client.at(ticket);
   mark_changed(ticket.first, client);
   if (call.forwarded()) client.order.remove(call.forwarded()->as_read);
-  if (call.is_joined() && call.forwarded() &&
-      (result.outcome == Outcome::Replied || result.outcome == Outcome::Parked))
+  if (call.is_joined() && call.forwarded() && result.outcome == Outcome::Replied)
     joined_reads_[call.forwarded()->group] += call.members - 1;
   switch (result.outcome) {
     case Outcome::Redirected:

@@ -89,7 +89,7 @@ class Calls {
   /// Executes at most once, and after the client's earlier calls on the same slots. Requests and
   /// replies have at most agent::kContentsBytesMax bytes, but see agent::kLargeReplyBytesMax.
   virtual void call(base::ClientId client, std::string_view request) = 0;
-  /// Returns whether call_joined() is worth trying. It takes a store with all slots in one shard.
+  /// Returns whether call_joined() is worth trying. That needs a store with one shard.
   virtual bool can_join_reads(const std::string& /*agent*/) const { return false; }
   /// Like call(), for a read-only request that stands for so many pipelined ones. If the outcome is
   /// NotExecuted, each of them would have had it. After any other failure, they may succeed alone.

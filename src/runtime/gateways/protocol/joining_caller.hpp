@@ -20,7 +20,7 @@ namespace ovid::gateways {
 
 class JoiningCaller {
  public:
-  /// Borrows `calls`. `on_result` may use this object, but must not destroy it.
+  /// Borrows `calls`. `on_result` may make calls, but must not abandon or destroy this object.
   JoiningCaller(cluster::Calls& calls, std::string agent, cluster::Calls::OnResult on_result);
 
   /// The open calls get no results, and may or may not take effect.
@@ -62,8 +62,8 @@ class JoiningCaller {
   CallWindow window_;  // of the owner's calls
   base::Fifo<Run> unsent_;
   std::size_t sent_ = 0;       // the open calls of caller_
-  std::optional<Run> joined_;  // the last of those, until all its members have their results
-  // It stays set until no call is open, because the reads behind a write go through the log.
+  std::optional<Run> joined_;  // the last open call, until all its members have their results
+  // Whether a call other than a lookup may be open. The reads behind a write go through the log.
   bool sends_singly_ = false;
   // The size of the largest reply, which decays with later ones. It starts too large for joining.
   std::size_t recent_reply_bytes_ = kJoinedReplyBytesMax + 1;

@@ -212,6 +212,21 @@ class OtherGrids(unittest.TestCase):
                     self.assertTrue(client.receive() == large)
                 self.assertEqual(client.receive(), "OK")
 
+    def test_pipelined_reads_leave_the_room_for_large_replies_to_other_clients(self):
+        with Service(store_service()) as service:
+            service.start_all()
+            client = service.redis("a")
+            client("SET", "k", "x" * 900_000)
+            readers = [service.redis("b") for _ in range(8)]
+            for reader in readers:
+                reader.pipeline([["STRLEN", "k"]] * 64)
+            for _ in range(60):
+                client("RPUSH", "q", "y" * 900_000)
+            for reader in readers:
+                reader.send(*[["GET", "k"]] * 60)
+            readers[0].receive()
+            self.assertEqual(len(client("LPOP", "q", 60)), 60)
+
     def test_pipelined_reads_keep_their_order_while_the_shards_change(self):
         keys = [f"k{i}" for i in range(16)]
 

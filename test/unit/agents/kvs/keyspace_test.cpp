@@ -630,6 +630,19 @@ TEST(ConsumerGroups, WithoutRemovalsTheLagFollowsEntriesreadAsInRedis) {
   EXPECT_EQ(jobs.info("lag"), ":2");
 }
 
+TEST(Levels, JoinedReadsGetNoLargeReplyFromLevel8On) {
+  Shard shard;
+  shard("set large " + std::string(600'000, 'x'));
+  const std::string get = resp::command({"GET", "large"});
+  const std::string reads = std::string(resp::kMulti) + get + get + std::string(resp::kExec);
+  const std::string joined = "@0 16384 " + reads;
+  shard.store.set_level(7);
+  EXPECT_TRUE(shard.call(joined).starts_with("*2"));
+  shard.store.set_level(8);
+  EXPECT_TRUE(shard.call(joined).starts_with("-ERR reply exceeds"));
+  EXPECT_TRUE(shard.call(reads).starts_with("*2"));
+}
+
 TEST(Levels, RequestsThatLevel1RefusedStayRefused) {
   Shard shard;
   shard.store.set_level(agent::kFirstLevel);
