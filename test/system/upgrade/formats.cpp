@@ -273,9 +273,10 @@ void print_store() {
     for (const agents::redis::Command& command : family.commands) {
       if (!command.run) continue;  // the gateway answers it
       const agents::redis::KeySpec& keys = command.keys;
+      const int flags = command.flags & ~agents::redis::kLookup;  // No logged result depends on it.
       fmt::print("command {}: arity {}, keys {} {} {} {} {}, flags {}, since {}\n", command.name,
                  command.arity, keys.first, keys.last, keys.step, keys.count_at,
-                 static_cast<int>(keys.reach), command.flags, command.since);
+                 static_cast<int>(keys.reach), flags, command.since);
       if (agents::script_obstacle() && command.name.starts_with("eval")) continue;
       for (agent::Level level = agent::kFirstLevel; level <= cluster::kLevels.max; ++level)
         fmt::print("command {} at level {}: {:016x}\n", command.name, level,

@@ -139,6 +139,10 @@ bool Router::can_join_reads(const std::string& agent) const {
 
 void Router::call_joined(base::ClientId id, std::string_view request, std::size_t reads) {
   Client& client = clients_.at(id);
+  // Naming all slots rules out a large reply, which would take room from other clients' replies.
+  const Kind* const store = reads > 1 ? kind_of(client.agent) : nullptr;
+  const std::string joined = store ? store->traits.narrow(request, {}) : "";
+  if (store) request = joined;
   RoutedCall& call = client.calls.emplace_back(
       std::pmr::string(request, memory_for(request.size())), reads, box_.now());
   if (box_.settings.trace) trace(id, client, client.calls.size() - 1, nullptr);
@@ -352,10 +356,8 @@ void Router::send(Ticket ticket, Client& client, const Kind& kind, GroupId turn)
                                                   " is overloaded; it has too many open calls"});
   }
 
-  // A large reply to a joined call would take the room for the replies to other clients.
-  const std::string joined = call.is_joined() ? kind.traits.narrow(call.request, {}) : "";
-  std::string_view text = call.is_joined() ? joined : std::string_view(call.request);
-  if (is_part) text = call.parts->narrow(kind, call.request, owner.slots);
+  const std::string_view text =
+      is_part ? call.parts->narrow(kind, call.request, owner.slots) : call.request;
   call.slots = owner.slots;
   call.exclusive = is_part || (call.slots.end - call.slots.first > 1 &&
                                is_losing_slots(box_.latest, owner.group));

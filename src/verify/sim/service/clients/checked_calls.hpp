@@ -11,6 +11,8 @@
 #include <string>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "replication/cluster/box/router.hpp"
 #include "verify/sim/service/checkers/progress_checker.hpp"
 #include "verify/sim/service/clients/caller.hpp"
@@ -65,8 +67,11 @@ class CheckedCalls final : public cluster::Calls {
   }
   void call_joined(base::ClientId client, std::string_view request, std::size_t reads) override {
     Connection& connection = *by_client_.at(client.value);
-    connection.requests.emplace_back(std::string(request), run_.world().now(), reads > 1);
-    run_.groups.called(connection.agent, std::string(request));
+    // The store gets a joined call with the range of all slots.
+    std::string sent = reads > 1 ? fmt::format("@0 {} ", agent::kHashSlots) : "";
+    sent += request;
+    connection.requests.emplace_back(sent, run_.world().now(), reads > 1);
+    run_.groups.called(connection.agent, sent);
     ++box_.open_calls;
     calls_.call_joined(client, request, reads);
   }
@@ -113,7 +118,7 @@ class CheckedCalls final : public cluster::Calls {
     std::deque<OpenRequest> requests{};
   };
 
-  /// Loses every third reply, because no simulated one is large enough to be lost in transit.
+  /// Loses every third reply, because no simulated one is large enough to fail.
   void disturb_joined(cluster::Result& result) {
     if (result.outcome == cluster::Outcome::CrossShard)
       ++run_.coverage.states["joined Redis reads separated by a change"];
