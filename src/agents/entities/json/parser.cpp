@@ -88,7 +88,7 @@ class JsonParser {
     return at_ != first;
   }
 
-  bool set(auto value) {
+  bool set(const auto& value) {
     if (value_) *value_ = value;
     return true;
   }
