@@ -2,7 +2,7 @@
 // The key-value store of a service file. A message is a request as people type it
 // (store_request.hpp) or a Redis command (redis_commands.hpp). It runs in one transaction and gets
 // one reply, on the route with the number of its port. A request for the whole keyspace reaches
-// each shard as "@<first slot> <end slot> <request>".
+// each shard as "@<first slot> <end slot> <request>". Joined reads name all slots in that way.
 //
 // A read compares deadlines with the last logged time, and so needs no log entry. A timer logs the
 // time at each deadline, and removes the keys that have expired.

@@ -465,6 +465,25 @@ def test_the_search_for_that_line_draws_the_same_random_numbers(load):
     assert next(draws) == 1
 
 
+def test_a_step_fails_although_the_search_for_that_line_succeeds(load):
+    application = load("""
+        import itertools
+
+        runs = itertools.count()
+
+        @ovid.task(timeout=1)
+        def look(task: ovid.Task) -> None: ...
+
+        class A(ovid.Workflow):
+            async def go(self) -> None:
+                handle = self.run(look)
+                if next(runs):
+                    await handle
+        """)
+    outcome = application.handle("A", "k", "go", b"[]", None, 0, lambda *_: 7, None)
+    assert outcome.end == End.FAILED and b"left a handle unread" in outcome.text
+
+
 LOOP = """
     import typing
 

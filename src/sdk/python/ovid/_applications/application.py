@@ -276,8 +276,11 @@ class Application:
                            refusal_class=class_names(error) if has_class else "")
         else:
             return _outcome_of(step, text, after, changes)
-        return self.handle(type_name, key, method, arguments, state, version, again, read, reply_to,
-                           pending, notes_places=True)
+        second = self.handle(type_name, key, method, arguments, state, version, again, read,
+                             reply_to, pending, notes_places=True)
+        return second if second.end == End.FAILED else Outcome(
+            End.FAILED, b"the function has left a handle unread or forgotten an await, but not "
+            b"when it ran again; it must be deterministic", log=_log_of(step))
 
     @functools.cached_property
     def _variables(self) -> list[Variable]:
