@@ -3,45 +3,19 @@
 It also compares them on random workflows; see random_workflows.py.
 """
 import contextlib
-import functools
 import json
 import pathlib
-import shutil
 import subprocess
-import sys
-from collections.abc import Callable, Iterator
-from typing import Any
+from collections.abc import Iterator
 
 import pytest
-import random_workflows
 import table
-from hostile_worker import HostileWorker
 from hosts import VIEW, Library, Sandbox, Worker
-from support import LONG, OVID, TIMEOUT, seeds
+from subjects import HERE, compare_random_workflows, installed
+from support import OVID, TIMEOUT
 
-HERE = pathlib.Path(__file__).parent
-PYTHON = [sys.executable, "-B"]
 HOSTS = {"sandbox": Sandbox, "worker": Worker}
 CASES = [case for path in sorted(HERE.glob("cases/*.txt")) for case in table.read(path)]
-RANDOM_WORKFLOWS = 3000 if LONG else 150
-
-
-def installed(subjects: pathlib.Path, scratch: pathlib.Path,
-              *python_variables: str) -> dict[str, Library]:
-    """Returns the languages that are installed. Go and JavaScript use the subjects' checkout."""
-    python = ["env", *python_variables, *PYTHON]
-    found = {"python": Library([*python, "-m", "ovid._worker", subjects / "python", "subject"],
-                               [*python, subjects / "python/sandbox.py"])}
-    if shutil.which("node"):
-        found["js"] = Library(["node", subjects / "js/subject.mjs"],
-                              ["node", subjects / "js/sandbox.mjs"])
-    if shutil.which("go"):
-        # Without -trimpath, the program knows where its source is, in which it looks for hazards.
-        program = scratch / "subject"
-        subprocess.run(["go", "build", "-buildvcs=false", "-o", program],
-                       cwd=subjects / "go", check=True)
-        found["go"] = Library([program], [program, "sandbox"])
-    return found
 
 
 @pytest.fixture(scope="module")
@@ -93,32 +67,6 @@ def test_only_a_test_wants_the_constants(tmp_path: pathlib.Path, command: str,
     name, *more = command.split()
     subprocess.run([OVID, name, service, *more], cwd=tmp_path, timeout=TIMEOUT, check=False)
     assert json.loads((tmp_path / "worker.hello").read_text())["wants_constants"] is is_wanted
-
-
-def compare_random_workflows(libraries: dict[str, Library], references: dict[str, Library],
-                             is_excused: Callable[[str, str, Any, Any], bool]) -> None:
-    if missing := set(table.LANGUAGES) - libraries.keys():
-        pytest.skip(f"the runtime of {' and '.join(sorted(missing))} is not installed")
-    reached: set[str] = set()
-    with contextlib.ExitStack() as stack:
-        def worker(name: str, variant: str) -> HostileWorker:
-            return stack.enter_context(contextlib.closing(HostileWorker(
-                libraries[name].variant(variant), references[name].variant(variant), seeds.seed(),
-                functools.partial(is_excused, name))))
-
-        workers = {name: (each, worker(name, ""), worker(name, "later"))
-                   for name, each in libraries.items()}
-        for seed in range(seeds.seed(), seeds.seed() + RANDOM_WORKFLOWS):
-            try:
-                reached |= random_workflows.compare(seed, workers)
-            except Exception as error:
-                error.add_note(f"To replay this workflow first: OVID_SEED={seed} meson test -C "
-                               "build --setup regular libraries/libraries "
-                               "--test-args '-k random_workflows'\nIf the failure needs the "
-                               f"earlier workflows, repeat this test with OVID_SEED={seeds.seed()}")
-                raise
-    if LONG:
-        assert not random_workflows.FEATURES - reached
 
 
 def test_random_workflows_agree(libraries: dict[str, Library]) -> None:

@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 from hosts import Library
-from libraries_test import HERE, compare_random_workflows, installed
+from subjects import HERE, compare_random_workflows, installed
 from support import ROOT
 
 sys.path.append(str(HERE.parent / "upgrade"))
