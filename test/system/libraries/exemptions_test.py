@@ -120,10 +120,11 @@ def check(directory, is_js, body, helper, report, edit=("", "")):
     done = subprocess.run(
         [*([OVID] if is_js else [sys.executable, "-m", "ovid"]), "explore", "s.toml",
          "--exhaustive", "--calls", "1"], cwd=directory, env=os.environ | {"PYTHONPATH": path},
-        text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=TIMEOUT, check=False)
-    assert done.returncode == bool(report), done.stdout
-    assert (report or "; complete within") in done.stdout, done.stdout
-    return done.stdout
+        text=True, capture_output=True, timeout=TIMEOUT, check=False)
+    output = done.stdout + done.stderr  # A slow search has lines of progress in the latter.
+    assert done.returncode == bool(report), output
+    assert (report or "; complete within") in output, output
+    return output
 
 
 def test_a_long_name_does_not_cut_off_the_advice(tmp_path, is_js):
