@@ -480,8 +480,11 @@ def test_a_step_fails_although_the_search_for_that_line_succeeds(load):
                 if next(runs):
                     await handle
         """)
+    raised = []
+    application.on_raised = lambda error, end: raised.append((type(error).__name__, end))
     outcome = application.handle("A", "k", "go", b"[]", None, 0, lambda *_: 7, None)
     assert outcome.end == End.FAILED and b"left a handle unread" in outcome.text
+    assert raised == [("StepError", End.FAILED)]
 
 
 LOOP = """

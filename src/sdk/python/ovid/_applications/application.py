@@ -13,6 +13,7 @@ from .._base.features import STOPPING_LEVEL
 from .._base.importing import LoadError, import_module
 from .._base.ownership import is_foreign_module, names_foreign_class
 from .._base.source import hash_of, sources_of, version_of
+from .._base.step import StepError
 from .._entities.entity import Addressed, NotYet
 from .._entities.entity_step import Continuation, Environment, Handler, Step, storage_of
 from .._entities.entity_type import EntityType, by_stored_name
@@ -278,9 +279,12 @@ class Application:
             return _outcome_of(step, text, after, changes)
         second = self.handle(type_name, key, method, arguments, state, version, again, read,
                              reply_to, pending, notes_places=True)
-        return second if second.end == End.FAILED else Outcome(
-            End.FAILED, b"the function has left a handle unread or forgotten an await, but not "
-            b"when it ran again; it must be deterministic", log=_log_of(step))
+        if second.end == End.FAILED:
+            return second
+        mistake = StepError("the function has left a handle unread or forgotten an await, but not "
+                            "when it ran again; it must be deterministic")
+        self.on_raised(mistake, End.FAILED)
+        return Outcome(End.FAILED, _utf8(str(mistake)), log=_log_of(step))
 
     @functools.cached_property
     def _variables(self) -> list[Variable]:
