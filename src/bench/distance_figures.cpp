@@ -211,8 +211,7 @@ void measure_distance(const Choice& choice, Table& table) {
   if (!serves_python(choice, "distance", table)) return;
   const Folder code(choice.folder);
   app::write_file(code.path() + "/jobs.py", kPythonJobs);
-  Choice other_build = choice;
-  other_build.program = choice.against;
+  const Choice other_build = other_build_of(choice);
   HttpContender own{"ovid", [&] { return DistantRound(choice, code.path()).measure(); }};
   HttpContender other{"the other",
                       [&] { return DistantRound(other_build, code.path()).measure(); }};

@@ -267,11 +267,6 @@ StoreShape python_workflows(const Folder& code) {
   return {.application = "python:workflows", .code = code.path()};
 }
 
-Choice other_build_of(Choice choice) {
-  choice.program = choice.against;
-  return choice;
-}
-
 std::string number_argument(std::int64_t number) {
   return fmt::format(R"({{"number":{}}})", number);
 }

@@ -75,6 +75,12 @@ struct Choice {
   bool rates_only = false;  ///< `http` measures only its counters, over many connections
 };
 
+/// Returns the same choice for the program of `--against`.
+inline Choice other_build_of(Choice choice) {
+  choice.program = choice.against;
+  return choice;
+}
+
 /// BenchError if something cannot be measured.
 void measure(const Choice& choice, Table& table);
 

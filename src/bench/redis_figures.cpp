@@ -113,8 +113,7 @@ void measure_pipeline(const Choice& choice, Table& table) {
 
 void measure_redis(const Choice& choice, Table& table) {
   if (!has_redis(table)) return;
-  Choice other_build = choice;
-  other_build.program = choice.against;
+  const Choice other_build = other_build_of(choice);
   RedisLoadRows ovid("ovid"), sharded("ovid, 4 shards"), redis(kRedisGroup), other("the other");
   for (int round = 0; round < choice.rounds; ++round) {
     redis.run_on_redis(choice);
