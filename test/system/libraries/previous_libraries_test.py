@@ -18,7 +18,7 @@ from releases import PREVIOUS, built, is_in_history  # noqa: E402
 
 CHECKOUT = re.compile(r"/[\w./-]*/(?=test/system/libraries/)")
 # What today's texts may have at their end. An error names its place, and the frames of JavaScript's
-# library no longer count towards the length of a traceback. A long error begins with its place.
+# library no longer count towards the length of a traceback.
 ADDED = {("go", "error"): r"( \((in Flow\.\w+(, flow\.go:\d+)?|flow\.go:\d+)\))?",
          ("js", "error"): r"( \(flow\.mjs:\d+\))?",
          ("js", "traceback"): r"(\n    at .*/flow\.mjs:\d+:\d+\)?)*"}
@@ -43,7 +43,7 @@ def is_excused(language: str, name: str, today: Any, before: Any) -> bool:
     if name not in ("error", "traceback") or not (today and before):
         return False
     today, before = CHECKOUT.sub("", today), CHECKOUT.sub("", before)
-    if name == "error":
+    if name == "error" and (language, name) in ADDED:  # A long error begins with its place.
         today = re.sub(r"(?s)^(\([^()]*\)) (.*)", r"\2 \1", today)
     return bool(re.fullmatch(re.escape(before) + ADDED.get((language, name), ""), today))
 
