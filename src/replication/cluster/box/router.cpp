@@ -324,7 +324,7 @@ void Router::send(Ticket ticket, Client& client, const Kind& kind, GroupId turn)
   RoutedCall& call = client.at(ticket);
   const Assignment owner = next_owner(client, call, kind);
   const bool is_part = owner.slots != call.scope->slots;
-  // Most members of a joined call need not wait for a move.
+  // A joined call fails during a move, because most of its reads need not wait if sent singly.
   if ((is_part && !call.parts) || (call.is_joined() && owner.moving))
     return call.finish(
         {Outcome::CrossShard, "the request spans several shards of " + client.agent});
