@@ -1,12 +1,10 @@
 app_commands_deploy_files = files(
   'deploy_command.cpp',
-  'install_script.cpp',
   'install_settings.cpp',
   'kubernetes.cpp',
   'kubernetes_code.cpp',
   'kubernetes_yaml.cpp',
   'npm_project.cpp',
-  'output_directory.cpp',
   'project_files.cpp',
   'rollout.cpp',
   'scripts.cpp',

@@ -206,7 +206,7 @@ foreach name : [
   example_files += files('../../../sdk' / name)
 endforeach
 app_commands_new_files = [
-  files('examples_command.cpp', 'go_module.cpp', 'library_copy.cpp', 'new_command.cpp',
+  files('examples_command.cpp', 'library_copy.cpp', 'new_command.cpp',
     'npm_package.cpp', 'project_library.cpp', 'update_plan.cpp'),
   custom_target(input: [example_files, 'README.md.in'], output: 'examples.cpp',
     command: [find_program('python3'), '-B', files('embed.py'), '@OUTPUT@',

@@ -4,7 +4,6 @@ app_commands_operate_files = files(
   'backup_file.cpp',
   'backup_salvage.cpp',
   'call_command.cpp',
-  'fatal_call.cpp',
   'file_differences.cpp',
   'omitted_agent.cpp',
   'operator_commands.cpp',

@@ -1,26 +1,35 @@
 #include "app/commands/operate/restore_source.hpp"
 
 #include <algorithm>
+#include <array>
+#include <csignal>
+#include <cstddef>
+#include <cstdint>
 #include <filesystem>
 #include <list>
+#include <map>
+#include <memory>
 #include <optional>
 #include <stdexcept>
+#include <string_view>
 #include <system_error>
 #include <utility>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <unistd.h>
 
 #include "agents/entities/images.hpp"
 #include "agents/kinds/service_spec.hpp"
 #include "agents/legacy_json/interface.hpp"
 #include "app/commands/operate/backup_salvage.hpp"
-#include "app/commands/operate/fatal_call.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/shown.hpp"
 #include "platform/cli/results.hpp"
 #include "platform/disk/durable_log.hpp"
 #include "platform/disk/loaded_store.hpp"
+#include "replication/cluster/layout/settings.hpp"
+#include "replication/cluster/machine/quarantine.hpp"
 #include "replication/config/kind_loader.hpp"
 #include "replication/config/registry.hpp"
 #include "replication/config/topology.hpp"
@@ -31,6 +40,60 @@
 
 namespace ovid::app {
 namespace {
+
+/// `ovid restore` replays logged calls in its own process, so one that has killed or hung a box
+/// does the same to it. While a reporter exists, it names the call when a signal ends the process.
+/// Only one may exist at a time.
+class FatalCallReporter {
+ public:
+  FatalCallReporter();
+  ~FatalCallReporter();
+  FatalCallReporter(const FatalCallReporter&) = delete;
+  FatalCallReporter& operator=(const FatalCallReporter&) = delete;
+
+  /// The replay must keep it up to date.
+  static std::shared_ptr<cluster::DeathRecord> record();
+
+ private:
+  std::map<int, struct sigaction> replaced_;
+};
+
+cluster::DeathRecord replay_record;
+
+void report_fatal_call(int signal) {
+  constexpr std::string_view kText =
+      "ovid: ended during a logged call; if that call crashes or never returns, add its name to "
+      "--skip-call: ";
+  constexpr std::size_t kDigits = 16;
+  if (std::uint64_t name = replay_record.running_call; name != 0) {
+    std::array<char, kText.size() + kDigits + 1> line{};
+    kText.copy(line.data(), kText.size());
+    for (std::size_t i = kDigits; i > 0; --i, name /= 16)
+      line[kText.size() + i - 1] = "0123456789abcdef"[name % 16];
+    line.back() = '\n';
+    [[maybe_unused]] const auto written = write(STDERR_FILENO, line.data(), line.size());
+  }
+  raise(signal);  // which now has its default action
+}
+
+FatalCallReporter::FatalCallReporter() {
+  struct sigaction action {};
+  action.sa_handler = report_fatal_call;
+  action.sa_flags = static_cast<int>(SA_RESETHAND);
+  for (const int signal : {SIGINT, SIGTERM, SIGABRT, SIGSEGV, SIGBUS, SIGFPE}) {
+    struct sigaction before {};
+    sigaction(signal, nullptr, &before);
+    if (before.sa_handler == SIG_DFL) sigaction(signal, &action, &replaced_[signal]);
+  }
+}
+
+FatalCallReporter::~FatalCallReporter() {
+  for (const auto& [signal, action] : replaced_) sigaction(signal, &action, nullptr);
+}
+
+std::shared_ptr<cluster::DeathRecord> FatalCallReporter::record() {
+  return {std::shared_ptr<void>(), &replay_record};
+}
 
 constexpr const char* kSkipNeedsLog = "--skip-call needs the directories of a service's boxes";
 

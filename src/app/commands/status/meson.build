@@ -2,7 +2,6 @@ app_commands_status_files = files(
   'credential_plan.cpp',
   'credential_query.cpp',
   'method_report.cpp',
-  'request_rates.cpp',
   'rollout_status.cpp',
   'status_command.cpp',
   'status_options.cpp',

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cmath>
+#include <cstdint>
 #include <cstdio>
 #include <deque>
 #include <filesystem>
@@ -11,6 +12,7 @@
 #include <mutex>
 #include <set>
 #include <stdexcept>
+#include <string>
 #include <thread>
 #include <utility>
 
@@ -22,7 +24,6 @@
 #include "app/commands/entities/entity_views.hpp"
 #include "app/commands/entities/open_workflows.hpp"
 #include "app/commands/status/method_report.hpp"
-#include "app/commands/status/request_rates.hpp"
 #include "app/commands/status/status_report.hpp"
 #include "core/base/cannot_start.hpp"
 #include "core/base/numbers.hpp"
@@ -33,9 +34,61 @@
 #include "platform/zeromq/now.hpp"
 #include "runtime/operator/applications.hpp"
 #include "runtime/operator/capacities.hpp"
+#include "runtime/operator/session.hpp"
 
 namespace ovid::app {
 namespace {
+
+/// Per second.
+struct RequestRate {
+  double writes = 0;  ///< logged calls and messages
+  double reads = 0;   ///< calls that were answered without the log
+};
+
+/// Derives the request rates of groups from the counters in consecutive surveys.
+class RateMeter {
+ public:
+  /// Returns the rates since the previous survey, for the groups with a replica in both. Requests
+  /// that cannot be dated, because a group had no leader or a box has restarted, are left out.
+  std::map<cluster::GroupId, RequestRate> measure(const Survey& survey, base::Time now);
+
+ private:
+  struct Counters {
+    bool has_leader = false;  // without one, `writes` may come from a replica that is far behind
+    std::uint64_t writes = 0;
+    std::map<std::string, std::uint64_t> reads{};  // of the process of each box
+  };
+
+  std::uint64_t grid_ = 0;
+  base::Time measured_at_{};
+  std::map<cluster::GroupId, Counters> groups_;
+};
+
+std::map<cluster::GroupId, RequestRate> RateMeter::measure(const Survey& survey, base::Time now) {
+  auto earlier = std::exchange(groups_, {});
+  if (std::exchange(grid_, survey.layout.grid) != survey.layout.grid) earlier.clear();
+  const std::chrono::duration<double> elapsed = now - std::exchange(measured_at_, now);
+  const auto rate_of = [&](std::uint64_t from, std::uint64_t to) {
+    return to > from ? static_cast<double>(to - from) / elapsed.count() : 0;
+  };
+  std::map<cluster::GroupId, RequestRate> rates;
+  for (const auto& [group, plan] : survey.layout.groups) {
+    const auto* latest = cluster::most_advanced(survey.reports, group);
+    if (!latest) continue;
+    Counters& counters = groups_[group];
+    counters = {cluster::leader_of(survey.reports, group).has_value(), latest->deliveries};
+    for (const auto& [box, reply] : survey.replies)
+      if (reply.layout.grid == grid_ && reply.reads.contains(group))
+        counters.reads[box] = reply.reads.at(group);
+    if (!earlier.contains(group)) continue;
+    const Counters& before = earlier.at(group);
+    RequestRate& rate = rates[group];
+    if (before.has_leader) rate.writes = rate_of(before.writes, counters.writes);
+    for (const auto& [box, reads] : counters.reads)
+      if (before.reads.contains(box)) rate.reads += rate_of(before.reads.at(box), reads);
+  }
+  return rates;
+}
 
 constexpr std::chrono::seconds kPageSurveyInterval{1};
 constexpr std::size_t kPageSamplesMax = 300;
