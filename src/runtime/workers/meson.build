@@ -1,7 +1,6 @@
 workers_files = files(
   'box_workers.cpp',
   'code_monitor.cpp',
-  'direct_worker.cpp',
   'linked_directories.cpp',
   'program_files.cpp',
   'program_sources.cpp',

@@ -5,13 +5,16 @@
 #include <cstdio>
 #include <fstream>
 #include <limits>
+#include <memory>
 #include <optional>
 #include <stdexcept>
 #include <system_error>
 #include <tuple>
+#include <utility>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
+#include <nlohmann/json.hpp>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -24,12 +27,76 @@
 #include "platform/os/journal.hpp"
 #include "platform/os/source_files.hpp"
 #include "platform/zeromq/now.hpp"
-#include "runtime/workers/direct_worker.hpp"
 #include "runtime/workers/program_files.hpp"
 #include "runtime/workers/program_sources.hpp"
+#include "runtime/workers/supervision/request_queue.hpp"
 #include "runtime/workers/worker_messages.hpp"
+#include "runtime/workers/worker_process.hpp"
 
 namespace ovid::workers {
+
+/// A worker of handlers for a command, which waits for each reply.
+/// Used on one thread. It starts a process when it first needs one.
+class DirectWorker {
+ public:
+  explicit DirectWorker(WorkerProcess::Setup setup);
+
+  /// Returns the reply; an `error` if the request exceeds the deadline, or keeps ending its
+  /// process; or null if no process can start. In the last case, do not ask again.
+  /// Each process that gets the request has its own copy of `on_read`.
+  nlohmann::json ask(const nlohmann::json& request, const WorkerProcess::OnRead& on_read = {});
+  const std::string& obstacle() const { return queue_.restarts().obstacle(); }
+
+ private:
+  const WorkerProcess::Setup setup_;
+  WorkerProcess* process_ = nullptr;  // the latest that the queue has launched
+  const nlohmann::json* request_ = nullptr;
+  const WorkerProcess::OnRead* on_read_ = nullptr;
+  nlohmann::json reply_;
+  RequestQueue queue_;
+};
+
+DirectWorker::DirectWorker(WorkerProcess::Setup setup)
+    : setup_(std::move(setup)),
+      queue_({.launch =
+                  [this](base::Time now) {
+                    auto process = std::make_unique<WorkerProcess>(setup_, nullptr, now);
+                    process_ = process.get();
+                    return process;
+                  },
+              .send =
+                  [this](RequestQueue::Id id, HandlerProcess& /*process*/) {
+                    process_->request(
+                        *request_,
+                        [this, id](nlohmann::json& reply) {
+                          queue_.answered(id, net::now());
+                          reply_ = std::move(reply);
+                        },
+                        *on_read_);
+                  },
+              .fail =
+                  [this](RequestQueue::Id /*id*/, const RequestQueue::Failure& failure) {
+                    if (failure.kind != RequestQueue::Failure::Kind::Obstacle)
+                      reply_ = {{"error", failure.text}};
+                  },
+              .log = setup_.log}) {}
+
+nlohmann::json DirectWorker::ask(const nlohmann::json& request,
+                                 const WorkerProcess::OnRead& on_read) {
+  request_ = &request;
+  on_read_ = &on_read;
+  queue_.add(1, setup_.program.handler_deadline);
+  queue_.dispatch(net::now());
+  while (!queue_.empty()) {
+    const base::Time now = net::now();
+    if (const base::Time next = queue_.deadline(); now >= next)
+      queue_.work(now);
+    else
+      queue_.process()->wait(next - now);
+  }
+  return std::exchange(reply_, nullptr);
+}
+
 namespace {
 
 /// A first worker that exits by itself is started so often before its program counts as broken.

@@ -1,7 +1,6 @@
 server_service_files = files(
   'call_client.cpp',
   'call_meters.cpp',
-  'death_record_file.cpp',
   'gateway_settings.cpp',
   'grid_client.cpp',
   'group_figures.cpp',

@@ -6,32 +6,53 @@
 #include <filesystem>
 #include <functional>
 #include <memory>
+#include <string>
 #include <utility>
 
+#include <fcntl.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <malloc.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
 
 #include "agents/kinds/service_spec.hpp"
 #include "core/base/cannot_start.hpp"
 #include "platform/cli/version.hpp"
+#include "platform/disk/descriptor.hpp"
 #include "platform/disk/reserve_file.hpp"
 #include "platform/os/program_hash.hpp"
 #include "platform/zeromq/descriptors.hpp"
 #include "platform/zeromq/now.hpp"
 #include "replication/cluster/box/free_space.hpp"
+#include "replication/cluster/machine/quarantine.hpp"
 #include "replication/config/registry.hpp"
 #include "runtime/server/node/box_directory.hpp"
 #include "runtime/server/security/credentials.hpp"
 #include "runtime/server/security/membership.hpp"
 #include "runtime/server/security/secrets.hpp"
-#include "runtime/server/service/death_record_file.hpp"
 #include "runtime/server/service/group_figures.hpp"
 #include "runtime/server/service/readiness.hpp"
 #include "runtime/server/service/service_files.hpp"
 
 namespace ovid::app {
 namespace {
+
+/// Maps the record in a box's directory, so that it survives the process without a system call for
+/// each step. Null if that fails. Releasing it counts as a planned exit.
+std::shared_ptr<cluster::DeathRecord> map_death_record(const std::string& box_directory) {
+  constexpr std::size_t kBytes = sizeof(cluster::DeathRecord);
+  const disk::Descriptor file(
+      open((box_directory + "/steps").c_str(), O_RDWR | O_CREAT | O_CLOEXEC, S_IRUSR | S_IWUSR));
+  if (!file || posix_fallocate(file.number(), 0, kBytes) != 0) return nullptr;
+  fchmod(file.number(), S_IRUSR | S_IWUSR);  // it may be left over
+  void* const memory = mmap(nullptr, kBytes, PROT_READ | PROT_WRITE, MAP_SHARED, file.number(), 0);
+  if (memory == MAP_FAILED) return nullptr;
+  return {static_cast<cluster::DeathRecord*>(memory), [](cluster::DeathRecord* record) {
+            cluster::Quarantine::forgive(*record);
+            munmap(record, kBytes);
+          }};
+}
 
 /// It causes no turn of its own; those for heartbeats are enough.
 constexpr std::chrono::milliseconds kSentinelRefresh{20};

@@ -2,7 +2,6 @@ sim_service_files = files(
   'agent_trace.cpp',
   'box_services.cpp',
   'campaign.cpp',
-  'mesh_gate.cpp',
   'run.cpp',
   'scenario.cpp',
   'service_run.cpp',

@@ -4,7 +4,6 @@ sim_service_checkers_files = files(
   'backup_checker.cpp',
   'cost_checker.cpp',
   'deadline_checker.cpp',
-  'disk_copy.cpp',
   'entity_checker.cpp',
   'entity_model.cpp',
   'entity_partition.cpp',
