@@ -256,7 +256,9 @@ func (p *program) handle(req *request, rep *reply) error {
 func (h *handler) call(entity reflect.Value, ctx *Context, args []reflect.Value) (string, error) {
 	out := h.function.Call(append([]reflect.Value{entity, reflect.ValueOf(ctx)}, args...))
 	if err := errorIn(out); err != nil {
-		ctx.reply.place = h.origin()
+		if ctx.workflow == nil { // Otherwise this is Cancel, whose error is that of a replay.
+			ctx.reply.place = h.origin()
+		}
 		return "null", err
 	} else if h.result == nil {
 		return "null", nil

@@ -544,3 +544,22 @@ func TestALostOutcomeHasItsLineAndRepeatsNoLog(t *testing.T) {
 		return nil
 	}), "the task price (workflow_test.go:", "would be lost", `!"state"`)
 }
+
+func TestAnErrorDuringACancellationHasThePlaceOfTheFunction(t *testing.T) {
+	for want, fail := range map[string]func() error{
+		"(in Job.Work, workflow_test.go:": func() error { return errors.New("boom") },
+		"boom (workflow_test.go:":         func() error { panic("boom") },
+	} {
+		fail := fail
+		asleep := replyInBox(func(_ *Job, ctx *WorkflowContext) error {
+			if err := ctx.Sleep(time.Second); errors.Is(err, ErrCancelled) {
+				return fail()
+			}
+			return nil
+		})
+		rep := stepInBox(item{Method: "cancel", Arguments: "[]", State: asleep.State, StateVersion: 1})
+		if text := withPlace(rep.Error, rep.place); !strings.Contains(text, want) {
+			t.Errorf("got %q; want %q in it", text, want)
+		}
+	}
+}
