@@ -8,7 +8,7 @@ export default [
   js.configs.recommended,
   { rules: { eqeqeq: "error", "no-var": "error", "prefer-const": "error" } },
   { files: ["**/*.mjs"], languageOptions: { globals: globals.nodeBuiltin } },
-  // The library also runs on the Node.js 18 of hosts that earlier projects are deployed to.
+  // Updating a project's copy of the library must not break it on a host with an older Node.js.
   { files: ["src/sdk/js/**/*.mjs"], languageOptions: { ecmaVersion: 2022 } },
   { files: COMMONJS, languageOptions: { sourceType: "commonjs", globals: globals.node } },
   {

@@ -1,4 +1,4 @@
-// Ovid's entities for Node.js 18 and later. Programs import only this file. ovid.d.mts documents
+// Ovid's entities for Node.js 26 and later. Programs import only this file. ovid.d.mts documents
 // the API, and the manual's page "The worker protocol" what the library exchanges with Ovid.
 
 export {
