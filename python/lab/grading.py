@@ -82,6 +82,10 @@ def add_arguments(parser: arguments.Parser) -> None:
     parser.add_argument("--build-timeout", metavar="S", type=arguments.seconds(0.001, 1e6),
                         default=building.TIMEOUT_SECONDS,
                         help="timeout for the ./build of --process (default: %(default)g)")
+    # These abbreviations are older than --json and --csv, which would make them ambiguous.
+    parser.add_argument("--j", dest="jobs", type=arguments.integer(1, JOBS_MAX),
+                        help=argparse.SUPPRESS)
+    parser.add_argument("--c", dest="config", type=pathlib.Path, help=argparse.SUPPRESS)
     parser.add_argument("--version", action="version", version=f"ovid {checkout.version()}")
 
 

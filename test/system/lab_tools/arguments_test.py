@@ -7,7 +7,7 @@ import unittest
 
 from lab_case import PYTHON_DIR, LabCase
 from support import LONG, TIMEOUT
-from lab import arguments, checkout
+from lab import arguments, checkout, grading
 
 REPOSITORY = PYTHON_DIR.parent
 NOT_WHOLE = ("+5", "0x10", "1e3", "1_000", "٣", " 5", "5 ", "5\n", "1 0", "", "-1", "1.0", "nan",
@@ -32,6 +32,24 @@ class NumberTest(unittest.TestCase):
                 convert(typed)
             self.assertIn(f"`{typed}` is not a number of seconds in 0.001..1e+06",
                           str(caught.exception))
+
+
+class AbbreviationTest(unittest.TestCase):
+    # The options of grading.py in 0.8.0, each with a value that is not its default.
+    RELEASED = {"--lab": ["paxos"], "--dialect": ["2016"], "--config": ["a"], "--process": ["a"],
+                "--base-port": ["4000"], "--lab-timing": [], "--skip-extras": [], "--strict": [],
+                "--in-place": [], "--only": ["a"], "--repeat": ["2"], "--jobs": ["2"],
+                "--pictures": ["a"], "--timeout": ["2"], "--build-timeout": ["2"]}
+
+    def test_each_abbreviation_that_a_release_took_keeps_its_meaning(self) -> None:
+        parser = arguments.Parser("grading.py", "")
+        grading.add_arguments(parser)
+        for option, values in self.RELEASED.items():
+            for prefix in (option[:end] for end in range(3, len(option))):
+                if sum(each.startswith(prefix) for each in self.RELEASED) == 1:
+                    with self.subTest(prefix=prefix):
+                        self.assertEqual(parser.parse_intermixed_args([prefix, *values]),
+                                         parser.parse_intermixed_args([option, *values]))
 
 
 class ProgramTest(LabCase):
