@@ -1,4 +1,4 @@
-"""Grades one submission of a class in a job, so that it can harm neither grader nor classmates."""
+"""Grades one submission of a class in a job, with its own processes and /tmp where possible."""
 import os
 import pathlib
 from typing import Callable, Dict, List, Sequence
