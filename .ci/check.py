@@ -71,6 +71,10 @@ def is_expected(stage: Stage, skip: str) -> bool:
     return LIST_OF[stage] == "quick" or any(re.search(pattern, skip) for pattern in patterns)
 
 
+def has_unexpected_skips(stage: Stage, results: List[Result]) -> bool:
+    return not all(is_expected(stage, skip) for result in results for skip in result.skips)
+
+
 def run_stage(stage: Stage, deadline: float) -> List[Result]:
     """Runs the stage, and records a pass unless its inputs have changed meanwhile."""
     print(f"\n== {stage.name}")
@@ -78,7 +82,7 @@ def run_stage(stage: Stage, deadline: float) -> List[Result]:
     with contextlib.suppress(OSError):  # The build explains a directory that is not writable.
         record.unlink()
     results = runner.run(stage, max(60, deadline - time.monotonic() - 120))  # 2 minutes to finish
-    if not all(is_expected(stage, skip) for result in results for skip in result.skips):
+    if has_unexpected_skips(stage, results):
         if LIST_OF[stage] != "release":  # Those stages only stay due.
             results.append(Result("unexpected skips", "failed"))
     elif count(results, "passed") and not count(results, "failed") and inputs == hash_inputs(stage):
@@ -113,6 +117,7 @@ def main(words: List[str]) -> int:
     deadline = began + 60 * positive_integer("CHECK_MINUTES", 100 if "--all" in words else 15)
     results: List[Result] = []
     summary: List[str] = []
+    incomplete: List[str] = []
     if "--all" in words:  # The tests of real processes use this seed too, instead of seed 1.
         os.environ["OVID_SEED"] = str(positive_integer("OVID_SEED", random.randrange(1, 2**32)))
         summary.append(f"The stages that have run now used OVID_SEED={os.environ['OVID_SEED']}.")
@@ -125,12 +130,19 @@ def main(words: List[str]) -> int:
         results += (latest := earlier or run_stage(stage, deadline))
         when = "earlier" if earlier else f"in {time.monotonic() - stage_began:.0f} s"
         summary += summary_of(stage, latest, when)
+        if has_unexpected_skips(stage, latest):
+            incomplete.append(stage.name)
         if latest == runner.FAILED_BUILD:  # The next stages would only repeat the error.
             break
     print_slowest(results)
     print(f"== summary, after {time.monotonic() - began:.0f} s", *summary, sep="\n")
     has_passed = count(results, "passed") > 0 and count(results, "failed") == 0
-    print("check: everything passed" if has_passed else "check: something failed, see above")
+    if not has_passed:
+        print("check: something failed, see above")
+    elif incomplete:
+        print(f"check: no failure, but still due after unexpected skips: {', '.join(incomplete)}")
+    else:
+        print("check: everything passed")
     if "--totals" in words:
         print(totals(results))
     return 0 if has_passed else 1

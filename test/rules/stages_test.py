@@ -163,7 +163,10 @@ class StagesTest(unittest.TestCase):
         self.assertEqual(self.due("--ci"), ["manual", "unit", "system"])
         self.check("manual", status=1)  # No test has run.
         self.write("build-notes/lasting", "exit 77")
-        self.assertIn("UNEXPECTED skip: lasting (no reason given)", self.check("--release"))
+        output = self.check("--release")
+        self.assertIn("UNEXPECTED skip: lasting (no reason given)", output)
+        self.assertEqual(output.splitlines()[-2],
+                         "check: no failure, but still due after unexpected skips: long")
         self.assertEqual(self.due("--release"), ["long", "readme"])
 
     def test_fuzzers_and_commands_are_never_skipped_by_resume(self):
