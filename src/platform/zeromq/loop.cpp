@@ -49,7 +49,7 @@ std::uint64_t SystemRandom::next() {
 Loop::Loop(zmq::context_t& context, const MeshConfig& mesh, const DoorConfig& door,
            const link::Config& links, std::vector<node::Hosted> agents, base::RandomSource& random,
            observe::Stream& stream, ReportingStore* store, const node::Between& between) try
-    : mesh_(context, mesh, stream),
+    : mesh_(context, mesh, stream, links.long_bodies),
       door_(context, door, stream),
       inbound_descriptor_(mesh_.inbound().get(zmq::sockopt::fd)),
       door_descriptor_(door_.socket().get(zmq::sockopt::fd)),

@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 
+#include "core/wire/body.hpp"
 #include "platform/zeromq/descriptors.hpp"
 
 namespace ovid::net {
@@ -36,14 +37,16 @@ constexpr int kAdjustedPerTurn = 8;
 
 }  // namespace
 
-Mesh::Mesh(zmq::context_t& context, const MeshConfig& config, observe::Stream& stream)
+Mesh::Mesh(zmq::context_t& context, const MeshConfig& config, observe::Stream& stream,
+           bool long_bodies)
     : config_(config),
       context_(context),
       stream_(stream),
       teller_(stream),
       tells_all_(teller_.listens()),
       adjusted_(static_cast<std::size_t>(config.nodes)),
-      listener_(context, config, stream, teller_),
+      listener_(context, config, stream, teller_,
+                long_bodies ? wire::kLongBodyBytesMax : wire::kBodyBytesMax),
       peers_(static_cast<std::size_t>(config.nodes)),
       io_thread_(context.get(zmq::ctxopt::thread_name_prefix)) {
   epoll_.watch(listener_.monitor_descriptor(), kRouterMonitor);

@@ -32,8 +32,9 @@ namespace ovid::net {
 /// Used on the loop's thread. Context and stream are borrowed.
 class Mesh final : public link::Transport {
  public:
-  /// Binds, or throws CannotStart. Nothing is connected yet.
-  Mesh(zmq::context_t& context, const MeshConfig& config, observe::Stream& stream);
+  /// Binds, or throws CannotStart. Nothing is connected yet. `long_bodies` is that of link::Config.
+  Mesh(zmq::context_t& context, const MeshConfig& config, observe::Stream& stream,
+       bool long_bodies = false);
 
   MeshListener& listener() { return listener_; }
   using OnPeerChange = std::function<void(base::NodeId peer, bool is_member)>;

@@ -9,7 +9,6 @@
 #include <fmt/format.h>
 
 #include "core/base/check.hpp"
-#include "core/wire/body.hpp"
 #include "core/wire/envelope.hpp"
 #include "platform/zeromq/reply_stream.hpp"
 #include "platform/zeromq/resolver.hpp"
@@ -17,8 +16,8 @@
 namespace ovid::net {
 namespace {
 
-/// Messages per connection between TCP and the loop. With the longest bodies they hold 69 MiB, but
-/// a peer sends no more than its window.
+/// Messages per connection between TCP and the loop. They hold 4 MiB, or 69 MiB with long bodies,
+/// but a peer sends no more than its window.
 constexpr int kReceiveQueueMax = 64;
 /// Connections may be pending when all nodes start at once. The kernel's own limit applies as well.
 constexpr int kBacklog = 1024;
@@ -111,7 +110,8 @@ ResolvedAddress resolve_listen_address(const MeshConfig& config) {
 }
 
 MeshListener::MeshListener(zmq::context_t& context, const MeshConfig& config,
-                           observe::Stream& stream, SocketTeller& teller)
+                           observe::Stream& stream, SocketTeller& teller,
+                           std::size_t body_bytes_max)
     : stream_(stream),
       teller_(teller),
       drops_(stream),
@@ -129,7 +129,7 @@ MeshListener::MeshListener(zmq::context_t& context, const MeshConfig& config,
   // A socket learns only now and then how much of its queue has been sent.
   router_.set(zmq::sockopt::sndhwm, 4 * kOperatorWindow);
   router_.set(zmq::sockopt::maxmsgsize,
-              std::int64_t{wire::kLongBodyBytesMax} + (config.key ? kCurveOverheadBytes : 0));
+              static_cast<std::int64_t>(body_bytes_max) + (config.key ? kCurveOverheadBytes : 0));
   router_.set(zmq::sockopt::handshake_ivl, static_cast<int>(config.handshake_max.count()));
   router_.set(zmq::sockopt::backlog, kBacklog);
   keep_alive(router_);

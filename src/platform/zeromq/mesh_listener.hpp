@@ -45,9 +45,9 @@ using RequestHandler = std::function<void(OperatorRequest)>;
 /// Owned by the mesh. All references are borrowed.
 class MeshListener {
  public:
-  /// Binds, or throws CannotStart.
+  /// Binds, or throws CannotStart. A frame above `body_bytes_max` ends its connection.
   MeshListener(zmq::context_t& context, const MeshConfig& config, observe::Stream& stream,
-               SocketTeller& teller);
+               SocketTeller& teller, std::size_t body_bytes_max);
 
   zmq::socket_t& socket() { return router_; }
   Authenticator& authenticator() { return authenticator_; }

@@ -73,7 +73,7 @@ class Listener {
 };
 
 struct Process {
-  explicit Process(const net::MeshConfig& config) : mesh(context, config, stream) {}
+  explicit Process(const net::MeshConfig& config) : mesh(context, config, stream, true) {}
 
   zmq::context_t context = net::make_context();
   observe::Stream stream;

@@ -208,9 +208,26 @@ TEST_F(HostileMesh, AcknowledgementsOfWhatWasNeverSentAreDropped) {
 TEST_F(HostileMesh, AFrameThatIsTooLargeEndsItsConnectionOnly) {
   Stranger stranger(grid_, 0);
   for (const std::size_t bytes :
-       {wire::kLongBodyBytesMax, wire::kLongBodyBytesMax + 1, 8 * wire::kLongBodyBytesMax}) {
+       {wire::kBodyBytesMax, wire::kBodyBytesMax + 1, 8 * wire::kLongBodyBytesMax}) {
     stranger.say(grid_.genuine(1, 0), std::string(bytes, 'x'));
     EXPECT_TRUE(stranger.heard());  // possibly over a new connection
+  }
+}
+
+TEST(MeshPort, ReadsLongBodiesOnlyIfItsNodeAnnouncesThem) {
+  for (const bool long_bodies : {false, true}) {
+    link::Config links = patient_links();
+    links.long_bodies = long_bodies;
+    Grid grid(1, links);
+    Stranger stranger(grid, 0);
+    const std::size_t bytes_max = long_bodies ? wire::kLongBodyBytesMax : wire::kBodyBytesMax;
+    for (const std::size_t bytes : {bytes_max, bytes_max + 1}) {
+      stranger.say({"no envelope", std::string(bytes, 'x')});
+      ASSERT_TRUE(stranger.heard());
+      const auto read = grid.witness(0).count<observe::Dropped>(
+          -1, [](const auto& drop) { return drop.reason != observe::DropReason::Frames; });
+      EXPECT_EQ(read, 1U) << "after a body of " << bytes << " bytes";
+    }
   }
 }
 
