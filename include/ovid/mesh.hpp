@@ -210,9 +210,9 @@ class Node {
   /// the pause. Throws std::invalid_argument if the id is not that of another node. It has no
   /// effect once close() has been called.
   void disconnect(int peer, Timeout pause = std::chrono::seconds(10));
-  /// Ends every wait, confirms what has arrived, flushes for at most Options::linger, tells the
-  /// peers, logs what remains and frees the port. Unread events are discarded. It may be called
-  /// again, and from any thread but not from Options::log.
+  /// Ends every wait except that of flush(), confirms what has arrived, flushes for at most
+  /// Options::linger, tells the peers, logs what remains and frees the port. Unread events are
+  /// discarded. It may be called again, and from any thread but not from Options::log.
   void close();
 
   /// This descriptor is readable while an event waits. After Sent::WouldBlock it also becomes

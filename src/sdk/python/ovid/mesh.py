@@ -69,8 +69,9 @@ class PeerDown:
     unconfirmed: int = 0
     skipped: int = 0
 
+    @property
     def clean(self) -> bool:
-        """Returns whether the peer has closed its node, and all that it had queued has arrived."""
+        """Whether the peer has closed its node, and all that it had queued has arrived."""
         return self.reason == CLOSED
 
 
@@ -79,7 +80,7 @@ _EVENTS: tuple[Callable[..., Event], ...] = (Message, PeerUp, PeerDown)  # in th
 
 
 class Sent(enum.Enum):
-    """The result of a send.
+    """The result of a send. Only `Queued` is true.
 
     `Queued`: the message will be confirmed, or counted in `PeerDown.unconfirmed`.
     `PeerDown`: nothing was queued, because the peer is down or its `PeerDown` is unread.
@@ -89,6 +90,9 @@ class Sent(enum.Enum):
     Queued = 0
     PeerDown = 1
     WouldBlock = 2
+
+    def __bool__(self) -> bool:
+        return self is Sent.Queued
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -269,10 +273,11 @@ class Node:
         self._node.disconnect(peer, pause)
 
     def close(self) -> None:
-        """Ends every wait, flushes for at most `linger`, tells the peers and frees the port.
+        """Flushes for at most `linger`, tells the peers and frees the port.
 
-        Then it passes the remaining lines to `log`. It may be called again, also from a signal
-        handler or from `log`. Ctrl-C cuts the flush short, and the node is closed nevertheless.
+        A waiting `flush` ends with the linger, and every other wait ends at once. The remaining
+        lines then go to `log`. You may call it again, also from a signal handler or from `log`.
+        Ctrl-C cuts the flush short, and the node is closed nevertheless.
         """
         if self._node.is_inherited():
             return

@@ -142,6 +142,7 @@ def test_each_public_name_has_a_docstring_and_is_found_in_the_module():
     assert (mesh.MESSAGE_BYTES_MAX, mesh.CLOSED) == (MIB, "closed")
     assert issubclass(mesh.Closed, RuntimeError) and issubclass(mesh.Deadlock, RuntimeError)
     assert list(Sent) == [Sent.Queued, Sent.PeerDown, Sent.WouldBlock]
+    assert list(filter(None, Sent)) == [Sent.Queued]
 
 
 def test_the_node_has_the_options_and_members_of_the_header():
@@ -158,7 +159,7 @@ def test_events_are_values():
     assert pickle.loads(pickle.dumps(events)) == eval(repr(events)) == events
     assert len({*events, Message(1, b"x"), Message(2, b"x")}) == 4
     assert getattr(events[0], "from") == events[0].from_ == 1
-    assert events[2].clean() and not PeerDown(1, "refused").clean()
+    assert events[2].clean and not PeerDown(1, "refused").clean
     match events:
         case [Message(1, b"x"), PeerUp(peer=1), PeerDown(1, mesh.CLOSED, 2, 3)]:
             pass
@@ -219,7 +220,7 @@ def test_disconnect_ends_the_session_on_both_sides(pair):
     first, second = pair()
     first.disconnect(1, pause=math.inf)
     for node in first, second:
-        assert not node.receive(TIMEOUT).clean()
+        assert not node.receive(TIMEOUT).clean
     assert not first.status(1).up and first.status(1).reason
 
 
@@ -491,7 +492,7 @@ def test_a_slow_log_loses_its_oldest_lines_and_learns_how_many(pair, monkeypatch
     node, peer = pair(log=lambda line: (lines.append(line), released.wait()))
     wait_until(lambda: lines, "the first line")
     peer.close()
-    assert node.receive(TIMEOUT).clean()
+    assert node.receive(TIMEOUT).clean
     node.send(0, b"unread")
     node.close()  # A log that hangs does not hold it up for ever.
     released.set()
