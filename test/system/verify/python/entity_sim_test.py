@@ -199,6 +199,12 @@ def test_traces_and_diagrams_have_a_lane_for_each_entity_and_no_records(tmp_path
     assert "app/shard" not in page and "@deliver" not in page
 
 
+def test_a_trace_shows_the_wrong_clocks_of_a_box(tmp_path):
+    traces = (sim(tmp_path, f"--seed {seed} --seconds 9 --faults drift --trace").stdout
+              for seed in range(1, 9))
+    assert any(re.search(r"fault: box [abc] has wrong clocks: monotonic", each) for each in traces)
+
+
 def test_a_recording_of_a_real_box_has_the_same_lanes(service):
     write_application(service.directory)
     service.configure({"name": "test", "boxes": {"a": "127.0.0.1:5401"},

@@ -142,10 +142,15 @@ class WrongClocks final : public Plugin {
   struct Reporter final : Client {
     explicit Reporter(WrongClocks& of) : clocks(of) {}
     void tick() override {}
-    bool intercept(const agent::Event& /*event*/, agent::Effects& effects) override {
+    bool intercept(const agent::Event& /*event*/, agent::Effects& /*effects*/) override {
       if (clocks.groups_.empty()) return false;
-      if (const auto text = clocks.faulty_->take_change(clocks.run_.world().now()))
-        effects.note(base::Severity::Info, *text);
+      sim::Control& world = clocks.run_.world();
+      if (const auto text = clocks.faulty_->take_change(world.now());
+          text && world.traces_agents()) {
+        observe::AgentEvent fault{.kind = observe::AgentEvent::Kind::Fault,
+                                  .text = fmt::format("box {} has {}", clocks.victim_, *text)};
+        world.trace_agents({&fault, 1});
+      }
       return false;
     }
     WrongClocks& clocks;
