@@ -288,6 +288,12 @@ bool has_failing_check(Execution& execution, FinalChecks checks) {
   return false;
 }
 
+bool has_invented_calls(const Model& model) {
+  return std::ranges::any_of(model.agents, [](const Actor& each) {
+    return each.handlers && each.handlers->has_default_workload;
+  });
+}
+
 struct Stages {
   Trial trial;
   bool has_called = false;
@@ -322,15 +328,22 @@ Stages run_stages(const Model& model, const Schedule& schedule, int stages_max, 
   }
   const bool has_called = called.steps.size() > trial.schedule.steps.size();
   if (!model.has_only_applications() || !fails_final_check(trial)) return {trial, has_called};
-  // The later stages give timers only one lap, which may end while another check fails for a
-  // moment.
-  const auto is_like_first = [&](const Trial& other) {
-    return sim::is_same_check(first.violation.value(), other.violation.value());
+  const auto are_alike = [](const Trial& one, const Trial& other) {
+    return sim::is_same_check(one.violation.value(), other.violation.value());
   };
-  const Trial settled = !has_called || is_like_first(trial) ? first : run(Schedule(called), 1);
+  // Calls that nobody has asked for are no repair for most checks, and so not worth a long run.
+  const auto is_beyond_repair = [&] {
+    return checks == FinalChecks::All && are_alike(first, trial) && has_invented_calls(model) &&
+           run_stages(model, schedule, stages_max, skips_checks,
+                      FinalChecks::UndeclaredWithWorkloads)
+               .trial.violation;
+  };
+  // The later stages give timers only one lap, but the further calls may have started a long chain.
+  const Trial settled = !has_called || is_beyond_repair() ? first : run(Schedule(called), 1);
   if (!settled.violation) return {settled, has_called};
   // Further calls that have not helped would bury the cause in the report.
-  return {is_like_first(settled) ? first : trial, has_called};
+  if (are_alike(first, settled)) return {first, has_called};
+  return {are_alike(trial, settled) ? trial : settled, has_called};
 }
 
 }  // namespace
@@ -394,9 +407,7 @@ Trial run_schedule(const Model& model, const Schedule& schedule, int stages_max,
   };
   const auto [trial, has_called] = run(FinalChecks::All);
   if (trial.violation || !has_called) return trial;
-  if (std::ranges::any_of(model.agents, [](const Actor& each) {
-        return each.handlers && each.handlers->has_default_workload;
-      })) {
+  if (has_invented_calls(model)) {
     // Calls that nobody has asked for do not count as a repair, unless a check allows them.
     Trial uninvented = run(FinalChecks::UndeclaredWithWorkloads).trial;
     if (uninvented.violation) return uninvented;

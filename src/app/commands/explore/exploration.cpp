@@ -256,8 +256,8 @@ class Exploration {
   bool run_walks() {
     const Stopwatch walking;
     std::uint64_t walks = 0, steps = 0, rollouts = 0;
-    const auto figures = [&] {
-      return fmt::format("{}, {}", base::counted(walks, "walk"), base::counted(steps, "step"));
+    const auto figures = [&](std::uint64_t taken) {
+      return fmt::format("{}, {}", base::counted(walks, "walk"), base::counted(taken, "step"));
     };
     std::optional<Workers::Result> result;
     ExploreFindings findings;
@@ -268,7 +268,7 @@ class Exploration {
       Workers workers({"walks", static_cast<std::uint64_t>(options_.walks) - 1, options_.jobs, task,
                        interpreter_of(options_.kinds), true});
       const auto tick = [&] {
-        show_progress(figures() + overtime_note());
+        show_progress(figures(workers.beats()) + overtime_note());  // Each step is a beat.
         if (clock_.seconds() >= seconds_) workers.stop();
         cancel_if_due(workers);
       };
@@ -281,8 +281,8 @@ class Exploration {
     }
     progress_.reset();
     report_.fields.update({{"walks", walks}, {"rollouts", rollouts}, {"steps", steps}});
-    summary_ += fmt::format("random walks: {} in {:.2f} s, with {}\n", figures(), walking.seconds(),
-                            base::counted(rollouts, "guided rollout"));
+    summary_ += fmt::format("random walks: {} in {:.2f} s, with {}\n", figures(steps),
+                            walking.seconds(), base::counted(rollouts, "guided rollout"));
     if (walks > 0) summary_ += describe_walked_values(model_);
     // The walks get only the time that the search has left, so its delays count for them too.
     worker_seconds_ += walking.seconds() * options_.jobs;

@@ -101,7 +101,7 @@ std::string bounds_to_set(const explore::Model& model, const explore::SearchResu
   if (result.has_jumps && result.bounds.jumps > 0) advise("jumps", 0);
   if (model.uses_fakes() && model.attempts > 1) advise("attempts", 1);
   // Fewer calls would leave the end of a story untested.
-  if (!model.callers.empty() && model.story_of(0))
+  if (std::ranges::any_of(model.agents, [&](const auto& each) { return model.has_story(each); }))
     remedies.emplace_back("split the story into shorter ones");
   else
     advise("calls", std::max(result.bounds.calls / 2, 1U));

@@ -109,6 +109,12 @@ Workers::Workers(Tasks tasks) : tasks_(std::move(tasks)) {
   ::close(counters);
 }
 
+std::uint64_t Workers::beats() const {
+  std::uint64_t sum = 0;
+  for (std::size_t worker = 0; worker < children_.size(); ++worker) sum += counters_[worker].beats;
+  return sum;
+}
+
 void Workers::map_counters(int file) {
   const std::size_t bytes = children_.size() * sizeof(WorkerCounters);
   void* const shared = mmap(nullptr, bytes, PROT_READ | PROT_WRITE,

@@ -60,6 +60,8 @@ class Workers {
   /// that hangs is killed after a second.
   void cancel(bool is_urgent);
   const WorkerCounters& first_counters() const { return *counters_; }
+  /// Returns the beats of all workers together.
+  std::uint64_t beats() const;
 
   /// Returns the name of the tasks for which this process reruns its parent's command, if it does.
   static std::string assignment();

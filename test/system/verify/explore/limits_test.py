@@ -52,6 +52,13 @@ CONSERVED = """
 def conserved(world):
     assert world.entities(Plan)["a"].credit == len(world.calls_to(Plan.grant))
 """
+BELL = """import ovid
+
+class Bell(ovid.Entity):
+    @ovid.public
+    def ring(self) -> None:
+        pass
+"""
 WALKS = {"depth": 1, "walks": 10, "options": ["--jobs", "1"]}
 
 
@@ -243,3 +250,61 @@ def test_a_search_that_runs_out_of_time_names_a_bound_with_which_it_finishes(ser
     assert not found.complete
     timers = re.search(r"to let the search finish, set --timers (\d+)", str(found))[1]
     assert ovid.explore(file, exhaustive=True, timers=int(timers)).complete
+
+
+def test_no_bound_on_calls_is_advised_if_any_application_has_a_story(service):
+    file = service(BILLING)
+    file.with_name("bell.py").write_text(BELL)
+    file.write_text(file.read_text().replace(
+        "agents.shop", 'agents.bell = { type = "python:bell" }\nagents.shop'))
+    report = str(ovid.explore(file, exhaustive=True, seconds=1))
+    assert "split the story" in report and "set --calls" not in report
+
+
+def test_the_progress_line_counts_the_steps_of_a_walk_that_has_not_ended(service):
+    file = service(BILLING, """
+@ovid.invariant
+def slow(world):
+    if any(each.months for each in world.all(Plan)):
+        __import__("time").sleep(0.5)
+""")
+    with start(file, "--seconds=1000", "--depth=1", "--jobs=1") as process:
+        line = next(each for each in process.stderr if "walk" in each)
+        process.send_signal(signal.SIGINT)
+        process.communicate(timeout=support.TIMEOUT)
+    assert re.search(r"0 walks, [1-9]", line)
+
+
+OVEN = """
+class Oven(ovid.Entity):
+    ticks: int = 0
+
+    @ovid.public
+    def start(self) -> None:
+        self.after(1, self.tick)
+
+    def tick(self) -> None:
+        self.ticks += 1
+        if self.ticks < 900:
+            self.after(1, self.tick)
+"""
+BAKE = '@ovid.story\ndef bake(caller):\n    caller.call(Oven.start, "a")\n'
+
+
+def reaching(ticks, name="is_baked", options=""):
+    return f"""
+@ovid.at_end{options}
+def {name}(world):
+    assert any(each.ticks >= {ticks} for each in world.all(Oven))
+"""
+
+
+@pytest.mark.parametrize("calls, options", [(BAKE, ""), ("", "(further_calls=True)")],
+                         ids=["story", "invented"])
+def test_a_final_check_may_need_further_calls_and_then_many_timers(service, calls, options):
+    ovid.explore(service(OVEN, calls, reaching(900, options=options)), depth=1, walks=0)
+
+
+def test_the_check_is_blamed_that_still_fails_after_further_calls_and_many_timers(service):
+    file = service(OVEN, BAKE, reaching(900), reaching(901, "is_burnt"))
+    assert "violates an invariant: is_burnt" in str(failure_of(file, depth=1, walks=0))
