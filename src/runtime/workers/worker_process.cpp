@@ -321,11 +321,13 @@ Lifecycle::Ending WorkerProcess::ending_of(const app::ChildProcess::Exit& exit) 
   if (exit.signal == SIGKILL && oom_kills() > oom_kills_[0])
     return {Lifecycle::Cause::Crash, fmt::format("has run out of memory ({})", exit.text), true};
   const bool is_silent = !lifecycle().has_greeted() && setup_.role == Role::Handlers;
+  // A wrapper script without `exec` exits with 128 plus the signal that has killed the program.
+  const int signal = exit.status ? *exit.status - 128 : exit.signal;
   return {std::ranges::count(kInterruptions, exit.signal) > 0 ? Lifecycle::Cause::Interruption
                                                               : Lifecycle::Cause::Crash,
           fmt::format("has ended ({}){}", exit.text,
                       is_silent ? " without answering `hello` of the worker protocol" : ""),
-          exit.signal != 0};
+          signal > 0 && signal < NSIG};
 }
 
 bool WorkerProcess::wait(base::Duration timeout) {

@@ -254,6 +254,22 @@ class Boxes(unittest.TestCase):
             service.start(leader)
             service.wait_healthy()
 
+    def test_an_added_box_is_not_ready_and_apply_waits_until_its_workers_have_started(self):
+        service = self.service = self.enterContext(Program("ab"))
+        service.install("def answer(request):\n", PLANNED_START).start_all()
+        settings = service.settings()
+        settings["boxes"]["c"] = "127.0.0.1:5403"
+        settings["agents"]["it"]["replicas"] = 3
+        service.configure(settings)
+        (service.directory / "tasks").write_text("wait_for('it may start')")
+        service.start("c")
+        service.spawn("apply", "apply", service.file, "--yes")
+        service.await_log("waiting for the workers of a new or restarted box", box="apply")
+        self.assertFalse(service.healthy("--box", "c", "--probe", "ready"))
+        (service.directory / "it may start").touch()
+        self.assertEqual(service.processes["apply"].wait(TIMEOUT), 0)
+        service.stop("apply")
+
     def test_replicas_stay_with_their_workers_until_a_new_box_has_its_own(self):
         service = self.service = self.enterContext(Program("abc"))
         service.install("def answer(request):\n", PLANNED_START).start_all()
@@ -367,7 +383,9 @@ class SlowStarts(unittest.TestCase):
                 ("take(61)", 1, TIMED_OUT.format(60)),
                 ("os.kill(os.getpid(), 9)", 1, "signal 9"),
                 ("os.kill(os.getpid(), 14)", 1, "signal 14"),
+                ("os._exit(128 + 9)", 1, "exit status 137"),  # as a wrapper script does
                 ("os._exit(3)", 78, "exit status 3"),
+                ("os._exit(255)", 78, "exit status 255"),
                 ("global PROTOCOL; PROTOCOL = 0", 78, "speaks protocol 0")]:
             with self.subTest(statement):
                 self.plan(*[statement] * 10)
