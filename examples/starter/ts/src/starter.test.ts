@@ -16,8 +16,10 @@ function ovid(...args: string[]) {
   if (run.error) assert.fail(`cannot run ovid; put it on PATH, or set OVID: ${run.error.message}`);
   if (!run.stdout) assert.fail(`ovid has ended with ${run.signal ?? run.status}\n${run.stderr}`);
   const result = JSON.parse(run.stdout);
-  assert.ok(run.status === 0, result.report + run.stderr);
-  return result;
+  if (run.status === 0) return result;
+  const error = new Error(result.report + run.stderr);
+  error.stack = error.stack?.replace(/\n +at .*\bnode:.*/g, ""); // These frames are Node.js's own.
+  throw error;
 }
 
 test("a transfer sends the money", () => {

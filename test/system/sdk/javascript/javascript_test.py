@@ -65,6 +65,14 @@ def test_a_new_project_passes_its_tests(project):
     assert "crashes and partitions" in run(project, "node", "--test")
 
 
+def test_a_failed_test_of_a_new_project_shows_no_frames_of_node(project):
+    entities = project / "entities.mjs"
+    entities.write_text(entities.read_text().replace("this.cents += cents", "this.cents += 1"))
+    output = run(project, "node", "--test", "--test-name-pattern=every order", status=1)
+    assert "counterexample" in output and "bank.test.mjs:" in output
+    assert "node:internal" not in output and "ERR_ASSERTION" not in output
+
+
 def test_a_fresh_clone_is_told_to_install_its_packages(project):
     check = (support.OVID, "check", "bank.toml")
     modules = (project / "node_modules").rename(project.parent / "aside")
