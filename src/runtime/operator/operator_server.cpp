@@ -142,6 +142,7 @@ std::string OperatorServer::execute(const rpc::Status& status, const Sender&) {
   if (host_.traffic) reply.traffic = host_.traffic();
   reply.workers = box.workers;
   reply.unusable_gateways = box.unusable_gateways;
+  reply.has_starting_worker = box.has_starting_worker;
   if (status.is_brief) {
     reply.layout = {.grid = reply.layout.grid, .version = reply.layout.version};
     reply.omitted.emplace();

@@ -29,6 +29,7 @@ class OperatorServer {
     bool forwards = true;  ///< calls; if not, the first problem is the reason
     std::map<std::string, std::string> workers{};            ///< see rpc::Status::Reply::workers
     std::map<std::string, std::string> unusable_gateways{};  ///< likewise
+    bool has_starting_worker = false;                        ///< likewise
   };
   struct Host {
     std::string service;

@@ -71,11 +71,13 @@ struct Status {
     /// name of that gateway. An invalid certificate is among the warnings, because it keeps neither
     /// the box from being ready nor a file from being applied.
     std::map<std::string, std::string> unusable_gateways{};
+    bool has_starting_worker = false;  ///< True if that is one of the problems.
     static auto fields(auto& self) {
       return std::tie(self.layout, self.reports, self.problems, self.warnings);
     }
     static auto added(auto& self) {
-      return std::tie(self.reads, self.traffic, self.workers, self.omitted, self.unusable_gateways);
+      return std::tie(self.reads, self.traffic, self.workers, self.omitted, self.unusable_gateways,
+                      self.has_starting_worker);
     }
   };
   /// A brief reply has only the box's own report, and the grid and the version of its layout.

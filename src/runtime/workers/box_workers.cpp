@@ -166,8 +166,20 @@ void BoxWorkers::follow(const cluster::Layout& layout, const std::string& box) {
   std::erase_if(handlers_, is_unused);
   std::erase_if(tasks_, is_unused);
   const auto has_started = [](const auto& each) { return each.second->restarts().has_started(); };
-  if (std::ranges::all_of(tasks_, has_started) && std::ranges::all_of(handlers_, has_started))
+  // A box that is joining the grid has yet to learn which workers it needs.
+  const bool knows_workers =
+      !handlers_.empty() || (layout.spec.boxes.contains(box) && !layout.change);
+  if (knows_workers && std::ranges::all_of(tasks_, has_started) &&
+      std::ranges::all_of(handlers_, has_started))
     is_booting_ = false;
+}
+
+bool BoxWorkers::is_starting() const {
+  const auto is_pending = [](const auto& each) {
+    return !each.second->restarts().has_started() && each.second->restarts().obstacle().empty();
+  };
+  return is_booting_ &&
+         (std::ranges::any_of(handlers_, is_pending) || std::ranges::any_of(tasks_, is_pending));
 }
 
 std::vector<std::pair<std::string, std::string>> BoxWorkers::hanging_methods(

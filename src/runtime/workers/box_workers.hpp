@@ -61,6 +61,8 @@ class BoxWorkers final : public net::Source {
   void report(const std::set<std::string>& led_types, std::vector<std::string>& problems,
               std::vector<std::string>& warnings,
               std::map<std::string, std::string>& workers) const;
+  /// Returns whether one of those problems is only that a first worker is still starting.
+  bool is_starting() const;
 
  private:
   using Key = std::pair<std::string, std::string>;  // the name and the type of an agent

@@ -33,6 +33,7 @@
 #include "runtime/server/service/gateway_settings.hpp"
 #include "runtime/server/service/grid_client.hpp"
 #include "runtime/server/service/service_files.hpp"
+#include "runtime/workers/supervision/lifecycle.hpp"
 #include "runtime/workers/worker_application.hpp"
 
 namespace ovid::app {
@@ -134,12 +135,25 @@ void warn_of_earlier_planner(const Survey& survey) {
                   survey.layout.box_name(*box)));
 }
 
+bool has_starting_worker(const Survey& survey) {
+  return std::ranges::any_of(survey.replies, [&](const auto& each) {
+    return each.second.has_starting_worker && survey.layout.spec.boxes.contains(each.first);
+  });
+}
+
 /// Throws if a box cannot put the applied file into effect.
 void verify_boxes(GridClient& grid, Survey survey) {
   using Reply = rpc::Status::Reply;
   std::fflush(stdout);
   const base::Time deadline = net::now() + kGatewayOpenTimeout;
-  while (!survey.collect(&Reply::problems).empty() && net::now() < deadline) {
+  bool has_announced_wait = false;
+  while (!survey.collect(&Reply::problems).empty()) {
+    if (net::now() >= deadline) {
+      if (!has_starting_worker(survey) || net::now() >= deadline + workers::kWorkerStartTimeout)
+        break;
+      if (!std::exchange(has_announced_wait, true))
+        print_error("waiting for the workers of a new or restarted box to start\n");
+    }
     std::this_thread::sleep_for(kGridPollInterval);
     survey = grid.survey(kStatusTimeout);
   }

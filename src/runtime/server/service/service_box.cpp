@@ -480,7 +480,19 @@ OperatorServer::Condition ServiceBox::condition() const {
   if (has_unapplied_key())
     (parts_.supervisor.reports().size() < peers_.size() ? problems : warnings)
         .push_back(fmt::format("its key is not applied; run `ovid apply`; {}", kNewKeyRemedy));
-  return {problems, warnings, serves, true, workers, gateways_.unusable()};
+  if (const config::Box* own = applied_.empty() ? nullptr : box_named(applied_.back(), name_);
+      own && own->keys.size() > 1)
+    warnings.push_back(
+        fmt::format("its old key is still valid; once it runs with the new one, run `ovid keys "
+                    "FILE --retire {}` and `ovid apply`",
+                    name_));
+  return {problems,
+          warnings,
+          serves,
+          true,
+          workers,
+          gateways_.unusable(),
+          parts_.workers.is_starting()};
 }
 
 }  // namespace ovid::app

@@ -29,8 +29,10 @@ class Rotation(Case):
         self.apply()
         self.grid.stop("b")
         self.grid.start_all()
+        self.assertRegex("\n".join(self.grid.status()["warnings"]), "box b: .* --retire b`")
         self.keys("--retire", "b")
         self.apply()
+        wait_until(lambda: "--retire" not in str(self.grid.status()["warnings"]), "no warning")
         self.assertEqual(self.grid.call("kv", "get colour"), "blue")
         self.wait_for_rejection("old/box-b.key_secret")
 
