@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <optional>
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -21,6 +22,15 @@ std::string option_suggestion(const CLI::App& command) {
   for (const std::string& extra : command.remaining())
     if (extra.starts_with('-')) return suggestion_for(extra.substr(0, extra.find('=')), names);
   return {};
+}
+
+/// The parser takes any next word as a value, so only the last word can lack one.
+std::optional<std::string> missing_value(const CLI::App& command, std::string last_word) {
+  if (last_word.ends_with('=')) last_word.pop_back();
+  const CLI::Option* option = command.get_option_no_throw(last_word);
+  if (!option || !option->nonpositional() || option->get_expected_min() == 0) return std::nullopt;
+  return fmt::format("{} needs a value, {}: {}", last_word, option->get_type_name(),
+                     option->get_description());
 }
 
 std::string command_suggestion(const std::string& word, const std::vector<std::string>& names,
@@ -75,6 +85,7 @@ std::any read_command(const std::vector<std::string>& words, const Help& program
   if (!is_known && !words.empty() && !word.starts_with('-'))
     return usage_error("ovid", "unknown command: " + word + command_suggestion(word, names, hints),
                        usage);
+  const CLI::App& named = is_known ? *app.get_subcommand(word) : app;
   try {
     // The parser takes the last word first.
     app.parse(std::vector<std::string>(words.rbegin(), words.rend()));
@@ -84,9 +95,11 @@ std::any read_command(const std::vector<std::string>& words, const Help& program
       return with_dash_notes(usage_error("ovid", *error, usage), words);
     return options;
   } catch (const CLI::ExtrasError& extras) {
-    const CLI::App& parser = is_known ? *app.get_subcommand(word) : app;
     return with_dash_notes(
-        usage_error(app.get_name(), extras.what() + option_suggestion(parser), usage), words);
+        usage_error(app.get_name(), extras.what() + option_suggestion(named), usage), words);
+  } catch (const CLI::ArgumentMismatch& mismatch) {
+    const std::string error = missing_value(named, words.back()).value_or(mismatch.what());
+    return with_dash_notes(usage_error(app.get_name(), error, usage), words);
   } catch (const CLI::ParseError& stopped) {
     return with_dash_notes(answer_to(app, stopped, usage), words);
   }

@@ -81,8 +81,8 @@ void declare_entities(CLI::App& command, OperatorOptions& options) {
   add_flag(command, "--all", options.all,
            "retry, refuse or drop for all entities; list open and finished workflows");
   add_text(command, "--status", "STATUS,...", options.status,
-           "the workflows to list: open, finished, failed (any end without a result), completed, "
-           "refused, cancelled, timed_out or terminated");
+           "the workflows to list: open, stuck, retrying, finished, failed (any end without a "
+           "result), completed, refused, cancelled, timed_out or terminated");
   add_text(command, "--since", "TIME", options.since,
            "list the workflows that have ended since this date or age, such as 2030-01-02 or 2h");
   add_text(command, "--until", "TIME", options.until,

@@ -55,8 +55,9 @@ class OpenWorkflowSurvey {
     std::vector<const Workflow*> selected;
     for (const auto& [entity, workflow] : open_) {
       ++counts[entity.type]["open"];
-      if (workflow.state != State::Waiting) ++counts[entity.type][name_of(workflow.state)];
-      if (status == "open" || status == name_of(workflow.state)) selected.push_back(&workflow);
+      if (workflow.state != State::Waiting) ++counts[entity.type][open_status_name(workflow.state)];
+      if (status == "open" || status == open_status_name(workflow.state))
+        selected.push_back(&workflow);
     }
     std::ranges::stable_sort(selected, {}, [](const Workflow* each) {
       return std::tuple(each->state, each->item.wait.value().unix_time);
@@ -66,7 +67,7 @@ class OpenWorkflowSurvey {
     for (const Workflow* each : selected) {
       listed.push_back(open_workflow_json(each->item));
       listed.back().update(
-          {{"status", name_of(each->state)}, {"error", text_or_null(each->item.error)}});
+          {{"status", open_status_name(each->state)}, {"error", text_or_null(each->item.error)}});
     }
     return {
         {"counts", counts},
@@ -89,10 +90,6 @@ class OpenWorkflowSurvey {
     entities::Item item;
     State state;
   };
-
-  static const char* name_of(State state) {
-    return state == State::Stuck ? "stuck" : state == State::Retrying ? "retrying" : "open";
-  }
 
   /// Returns whether the list has ended within the bounds.
   bool read(const entities::Visit& request, const std::function<void(entities::Item&)>& take) {
@@ -166,6 +163,10 @@ class OpenWorkflowSurvey {
 };
 
 }  // namespace
+
+const char* open_status_name(OpenState state) {
+  return state == OpenState::Stuck ? "stuck" : state == OpenState::Retrying ? "retrying" : "open";
+}
 
 FailingWorkflows failing_workflows(const OperatorOptions& options) try {
   return OpenWorkflowSurvey(options, std::get<entities::Visit>(filter_of(options.subject)))

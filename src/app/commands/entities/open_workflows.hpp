@@ -15,6 +15,9 @@ namespace ovid::app {
 /// A stuck workflow has parked work, and a retrying one has a task whose latest attempt has failed.
 enum class OpenState : std::uint8_t { Stuck, Retrying, Waiting };  // the worst first
 
+/// Returns the value of --status for a state. That of Waiting, `open`, also selects the others.
+const char* open_status_name(OpenState state);
+
 struct WorkflowFailure {
   OpenState state = OpenState::Waiting;
   std::string error{};

@@ -28,14 +28,18 @@ using entities::kWorkflowOutcomeNames;
 using entities::WorkflowOutcome;
 
 struct WorkflowSelection {
-  bool has_open = false;
+  std::set<OpenState> open{};
   std::set<WorkflowOutcome> outcomes{};
   Period period{};
 
   /// Returns false for an unknown word.
   bool add_status(std::string_view word) {
-    bool is_known = word == "open";
-    has_open |= is_known;
+    bool is_known = false;
+    for (const OpenState state : {OpenState::Stuck, OpenState::Retrying, OpenState::Waiting})
+      if (word == open_status_name(state) || word == "open") {
+        open.insert(state);
+        is_known = true;
+      }
     for (std::size_t i = 0; i < kWorkflowOutcomeNames.size(); ++i) {
       const auto outcome = static_cast<WorkflowOutcome>(i);
       if (word == kWorkflowOutcomeNames[i] || word == "finished" ||
@@ -59,11 +63,11 @@ std::variant<WorkflowSelection, std::string> workflow_selection_of(const Operato
     const auto [word, rest] = base::halves_of(words, ',');
     if (!selection.add_status(word))
       return fmt::format(
-          "unknown status `{}`; expected open (which includes stuck), finished, failed, {}",
+          "unknown status `{}`; expected open, stuck, retrying, finished, failed, {}",
           base::shown(word), fmt::join(kWorkflowOutcomeNames, ", "));
     words = rest;
   }
-  if (selection.has_open && (has_period || options.limit))
+  if (!selection.open.empty() && (has_period || options.limit))
     return "--since, --until and --limit select only finished workflows; pass --status finished";
   const auto period = parse_period(options.since, options.until);
   if (const auto* error = std::get_if<std::string>(&period)) return *error;
@@ -134,21 +138,30 @@ void hint_if_finished(const OperatorOptions& options, ShardClient& shards) {
   });
 }
 
-void list_open(const OperatorOptions& options, ShardClient& shards, ItemPrinter& printer) {
+/// A stuck workflow has no use for its wait, which the parked event may already have ended.
+std::string line_of_open(const entities::Item& item, const WorkflowFailure& failure) {
+  const std::string error = base::on_one_line(failure.error);
+  if (failure.state == OpenState::Stuck)
+    return fmt::format("{}  stuck: {}", entities::path_of(item.entity),
+                       error.empty() ? "some of its work is parked" : error);
+  return open_workflow_line(item) +
+         (failure.state == OpenState::Retrying ? "; retrying: " + error : "");
+}
+
+void list_open(const OperatorOptions& options, const std::set<OpenState>& states,
+               ShardClient& shards, ItemPrinter& printer) {
   const FailingWorkflows failing = failing_workflows(options);
   shards.visit(shards.open_workflows(), [&](const entities::Item& item) {
     const auto found = failing.failures.find(item.entity);
-    const WorkflowFailure failure =
-        found == failing.failures.end() ? WorkflowFailure() : found->second;
+    WorkflowFailure failure = found == failing.failures.end() ? WorkflowFailure() : found->second;
+    if (item.is_parked && failure.state != OpenState::Stuck) failure = {OpenState::Stuck};
+    if (!states.contains(failure.state)) return;
     ItemJson json = open_workflow_json(item);
     json["error"] = text_or_null(failure.error);
-    std::string line = open_workflow_line(item);
-    if (!failure.error.empty()) {
-      if (!item.is_parked) line += failure.state == OpenState::Stuck ? "; stuck" : "; retrying";
-      line += ": " + base::on_one_line(failure.error);
-    }
-    printer.print(json, line);
+    printer.print(json, line_of_open(item, failure));
   });
+  if (!failing.is_complete && !states.contains(OpenState::Waiting))
+    print_error("warning: the list may be incomplete; `parked` and `tasks` list all failed work\n");
 }
 
 /// An exception leaves its workflow open, so a list of failed workflows lacks it.
@@ -189,7 +202,7 @@ int list_workflows(const OperatorOptions& options) {
   const auto selection = std::get<WorkflowSelection>(workflow_selection_of(options));
   ShardClient shards(options);
   ItemPrinter printer(options.json);
-  if (selection.has_open) list_open(options, shards, printer);
+  if (!selection.open.empty()) list_open(options, selection.open, shards, printer);
   const auto limit =
       static_cast<std::size_t>(options.limit.value_or(std::numeric_limits<int>::max()));
   for (const FinishedWorkflow& each : newest_finished(shards, selection, limit))
@@ -199,7 +212,7 @@ int list_workflows(const OperatorOptions& options) {
     shards.warn_of_unknown_type();
     if (options.status.empty() && selection.outcomes.empty()) hint_if_finished(options, shards);
   }
-  if (!selection.has_open && !selection.outcomes.contains(WorkflowOutcome::Returned))
+  if (selection.open.empty() && !selection.outcomes.contains(WorkflowOutcome::Returned))
     note_failing(options);
   return 0;
 }
@@ -208,7 +221,7 @@ ItemJson inspect_workflows(const OperatorOptions& options, std::size_t items_max
   const auto selection = std::get<WorkflowSelection>(workflow_selection_of(options));
   ShardClient shards(options, items_max);
   ItemJson json{{"items_max", items_max}};
-  if (selection.has_open)
+  if (selection.open.contains(OpenState::Waiting))
     for (const entities::Item& item : shards.items(shards.open_workflows()))
       json["workflows"].push_back(open_workflow_json(item));
   for (const FinishedWorkflow& each : newest_finished(shards, selection, items_max))

@@ -85,6 +85,9 @@ def test_a_missing_argument_is_called_by_its_name(service):
             "restore copy": "expected east or kv or west",
             "restore": "expected east or kv or west",
             "resume": "expected east or kv or west",
+            "call Account/alice/balance --wait": "--wait needs a value, 0..86400: seconds to wait",
+            "call Account/alice/balance --box=": "--box needs a value, BOX: call through",
+            "backup kv -o": "-o needs a value, BACKUP: backup file",
             "restore kv": "a source is required",
             "call": "TEXT is required", "call kv": "TEXT is required",
             "entities": "ACTION is required", "entities east": "ACTION is required",
@@ -147,9 +150,15 @@ def test_a_search_for_failures_mentions_the_stuck_workflows(service):
     wait_until(lambda: "1 open workflow is retrying" in note("--status failed"), "the task")
 
     lines = run("entities workflows").stdout
-    for key, text in {"throw": "parked: KeyError", "call": "; stuck: ValueError",
-                      "task": "; retrying: ConnectionError"}.items():
-        assert re.search(rf"(?m)^Order/{key} .*{text}: .* \(orders.py:\d+\)$", lines), lines
+    for key, text in {"throw": "stuck: KeyError", "call": "stuck: ValueError",
+                      "task": "waits for .*; retrying: ConnectionError"}.items():
+        assert re.search(rf"(?m)^Order/{key}  {text}: .* \(orders.py:\d+\)$", lines), lines
+    for status, keys in {"stuck": "call throw", "retrying": "task",
+                         "stuck,open": "call task throw wait",
+                         "retrying,failed": "refuse task"}.items():
+        result = run(f"entities workflows --status {status} --json")
+        assert sorted(each["entity"]["key"] for each in json.loads(result.stdout)) == keys.split()
+        assert result.stderr == ""
     assert json.loads(run("entities workflows Order/wait --json").stdout)[0]["error"] is None
     listed = json.loads(run("entities workflows --status failed --json").stdout)
     assert [each["entity"]["key"] for each in listed] == ["refuse"]
