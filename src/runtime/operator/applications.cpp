@@ -17,6 +17,12 @@ constexpr std::int64_t kOldTaskSeconds = 60;
 constexpr std::uint64_t kLateTimerSeconds = 30;
 constexpr std::uint32_t kFreezeTimeoutMs = 3000;
 
+/// Rounds down to the unit that the status page would choose.
+std::string rounded_duration(std::uint64_t seconds) {
+  if (seconds < 120) return fmt::format("{} s", seconds);
+  return seconds < 7200 ? fmt::format("{} min", seconds / 60) : fmt::format("{} h", seconds / 3600);
+}
+
 /// Returns an error unless the shard has executed the request.
 base::Error freeze_error(const rpc::Response<rpc::Call>& response) {
   if (!response.reply) return base::Error(response.error);
@@ -101,8 +107,8 @@ void review_applications(const GridHealth& health, base::Duration unix_now, Prob
       task_age = std::max(task_age, oldest_task_seconds(*status, unix_now));
       if (status->timer_lag_seconds >= kLateTimerSeconds)
         warnings.push_back(fmt::format(
-            "a timer of {} is {} s overdue; see `ovid entities FILE {} timers --until 0s`",
-            health.layout.group_name(group), status->timer_lag_seconds, agent));
+            "a timer of {} is {} overdue; see `ovid entities FILE {} timers --until 0s`",
+            health.layout.group_name(group), rounded_duration(status->timer_lag_seconds), agent));
       for (const auto& [task, limit] : status->throttled_tasks)
         warnings.push_back(fmt::format(
             "{} throttles task {} after timeouts, to {} new tasks and {} retries at a time",
@@ -117,8 +123,8 @@ void review_applications(const GridHealth& health, base::Duration unix_now, Prob
                           .count = events + tasks});
     if (task_age >= kOldTaskSeconds)
       warnings.push_back(
-          fmt::format("a task of {0} has been open for {1} s; see `ovid entities FILE {0} tasks`",
-                      agent, task_age));
+          fmt::format("a task of {0} has been open for {1}; see `ovid entities FILE {0} tasks`",
+                      agent, rounded_duration(static_cast<std::uint64_t>(task_age))));
   }
 }
 

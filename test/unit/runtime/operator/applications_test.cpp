@@ -19,6 +19,8 @@ TEST(ApplicationReview, WarnsOfATimerThatIsLongOverdue) {
   EXPECT_TRUE(warnings_at(29).empty());
   EXPECT_EQ(warnings_at(68), rpc::Errors{"a timer of shop/shard1 is 68 s overdue; see `ovid "
                                          "entities FILE shop timers --until 0s`"});
+  EXPECT_TRUE(warnings_at(200).at(0).contains(" is 3 min overdue"));
+  EXPECT_TRUE(warnings_at(90'000).at(0).contains(" is 25 h overdue"));
 }
 
 }  // namespace
