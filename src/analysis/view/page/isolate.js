@@ -15,7 +15,8 @@ const {isolatedString, isolateText} = (() => {
 
   // The parts at odd positions are the right-to-left phrases.
   function partsOf(text) {
-    const escape = (control) => `\\u${control.charCodeAt(0).toString(16).padStart(4, "0")}`;
+    // This is the spelling of base::on_one_line: the bytes of UTF-8, as in a string of C.
+    const escape = (control) => encodeURIComponent(control).toLowerCase().replaceAll("%", "\\x");
     return text.replace(CONTROL, escape).split(PHRASE);
   }
 

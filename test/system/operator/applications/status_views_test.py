@@ -213,14 +213,15 @@ def test_a_search_for_failures_shows_an_exception_that_has_failed_a_signal(servi
 
 def test_each_view_has_an_address(service, page):
     start(service)
-    keys = ["a/b/", "#x?y=1&z", "100%", "%2F", " a+b ", "é😀", "..", "12-34"]
+    keys = {"a/b/": "a/b/", "#x?y=1&z": "#x?y=1&z", "100%": "100%25", "%2F": "%252F",
+            " a+b ": " a+b%20", "é😀\u202e": "é😀%E2%80%AE", "..": "..", "12-34": "12-34"}
     for key in keys:
         call(service, "Order", key, "place", fate="wait", text="")
     call(service, "Stock", "all", "order", first=0, count=70)
     address = serve(service)
     page.visit(address)
     shows(page, "ends", "Order\t78\t")
-    for key in keys:
+    for key in keys.values():
         page.visit(view(address, "workflows", type="Order"))
         follow(page, "found", f"Order/{key}")
         shows(page, "found", f"Order/{key} · open")
@@ -228,6 +229,7 @@ def test_each_view_has_an_address(service, page):
         page.visit("about:blank")
         page.visit(link)
         shows(page, "found", f"Order/{key} · open")
+        assert page.run("return byId('entity').value") == f"Order/{key}"
         page.run("render('found'); byId('entity').focus()")
         page.press(ENTER)
         shows(page, "found", f"Order/{key} · open")
@@ -252,7 +254,7 @@ def test_each_view_has_an_address(service, page):
             ("workflows?status=late", "unknown status late"), ("keys?from=-1", "a whole number"),
             ("keys?from=600", "The list ends after"), ("keys?from=999999999", "too far"),
             ("tasks?colour=1", "unknown parameter"),
-            ("show?type=Order&key=%zz", "Order/%zz does not exist"),
+            ("show?type=Order&key=%zz", "Order/%25zz does not exist"),
             ("constructor", "unknown view"),
             ("show?type=Other&key=1", "Other"), ("timers?until=soon", "soon")]:
         page.visit(f"{address}/{place}")
@@ -282,7 +284,9 @@ def test_users_text_reorders_nothing_and_fits_every_screen(service, page):
             page.run("render('found')")
             page.visit(view(address, action, **parameters))
             shows(page, "found", "Read from")
-            assert "\\u202e" in page.text("found")
+            # Keys and other texts have the spellings of the command line.
+            assert "%E2%80%AE" in page.text("found") and "\\u202e" not in page.text("found")
+            assert action != "parked" or "\\xe2\\x80\\xae" in page.text("found")
             assert_in_order(page)
             assert_fits(page)
             assert page.run("return [...document.querySelectorAll('#found .scroll, #ends, #work')]"

@@ -54,9 +54,13 @@ function indented(json) {
   });
 }
 
+// Percent-encodes what cannot be seen, as the command line does. The form decodes it.
+const pathOf = ({type, key}) =>
+  `${type}/${key.replace(/[%\p{Cc}\p{Bidi_Control}\u2028\u2029]|\s$/gu, encodeURIComponent)}`;
+
 // Links to an entity of the application whose view is shown.
 function entityLink({type, key}) {
-  return link({action: "show", agent: lookup.place?.agent, type, key}, `${type}/${key}`);
+  return link({action: "show", agent: lookup.place?.agent, type, key}, pathOf({type, key}));
 }
 
 function itemSummary(item) {
@@ -94,7 +98,7 @@ async function readWork({action, agent, until}) {
 function leadingError(failure, subject) {
   const {error, entity, cause, task, method, failures, since} = failure;
   const origin = entity && [task ? "The task " : "The step for ", html("code", {}, task || method),
-    `${entity.type}/${entity.key}` !== subject && [" of ", entityLink(entity)]];
+    pathOf(entity) !== subject && [" of ", entityLink(entity)]];
   const fate = () => {
     if (!cause) return ` has failed ${counted(failures, "time")}. Ovid keeps trying it.`;
     return task ? " is parked. Remove the cause, and run `ovid entities FILE AGENT retry`."
@@ -105,12 +109,13 @@ function leadingError(failure, subject) {
 
 async function readEntity({agent, type, key}) {
   const reply = await askAbout("show", {agent, subject: [type, key].map(encodeURIComponent).join("/")});
+  const path = pathOf({type, key});
   const {state, version, tables, workflow, errors} = reply;
   const lists = Object.keys(ITEM_LISTS).map((name) => itemList(name, reply, "h3")).filter(Boolean);
-  if (state === undefined && lists.length === 0) return html("p", {}, `${type}/${key} does not exist.`);
+  if (state === undefined && lists.length === 0) return html("p", {}, `${path} does not exist.`);
   const status = workflow?.outcome || (reply.parked ? "stuck" : errors.length > 0 ? "retrying" : workflow?.status);
-  return [html("h2", {}, `${type}/${key}`, status && [" · ", marked(STATUS_TONES[status], statusLabel(status))]),
-    errors.map((each) => leadingError(each, `${type}/${key}`)), workflow && workflowView(workflow, status === "stuck"),
+  return [html("h2", {}, path, status && [" · ", marked(STATUS_TONES[status], statusLabel(status))]),
+    errors.map((each) => leadingError(each, path)), workflow && workflowView(workflow, status === "stuck"),
     state !== undefined && !(workflow && state === "{}") && [html("h3", {}, `Fields, written by v${version}`),
       html("pre", {}, indented(state)), tables !== "" && html("pre", {}, tables)],
     lists];

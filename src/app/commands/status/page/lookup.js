@@ -11,11 +11,10 @@ const lookup = {
 
 const askAbout = (path, request) => ask(path, JSON.stringify(request), LOOKUP_TIMEOUT_MS);
 
-// The form takes a key as lists show it, or with percent-encoding.
 function fillForm({action, agent, type, key, status}) {
   byId("application").value = agent;
   showTypes(shown.view);
-  if (action === "show") byId("entity").value = `${type}/${key.replace(/[%\p{C}]|\s$/gu, encodeURIComponent)}`;
+  if (action === "show") byId("entity").value = pathOf({type, key});
   if (action === "workflows") byId("outcome").value = status;
   if (action !== "keys" && action !== "workflows") return;
   lookup.listOfType = action;
@@ -61,7 +60,7 @@ async function showAddress() {
 function titleOfPlace() {
   const {place} = lookup;
   if (place === null) return null;
-  if (place.action === "show") return `${place.type}/${place.key}`;
+  if (place.action === "show") return pathOf(place);
   if (place.action === "workflows") return `Workflows, ${statusLabel(place.status)}`;
   return ITEM_LISTS[place.action] || "Entities";
 }
