@@ -40,7 +40,7 @@ constexpr std::size_t kFieldsMax = 12;  // in one box
 constexpr std::string_view kInk = "#1f2933";
 constexpr std::string_view kGray = "#6b7480";
 constexpr std::string_view kGreen = "#13753a";  // calls
-constexpr std::string_view kRed = "#c62828";    // faults
+constexpr std::string_view kRed = "#c62828";    // faults, and replies with an error
 constexpr std::array<std::string_view, 6> kMessageColours{"#1558b0", "#8a3ab9", "#b45309",
                                                           "#0e7490", "#be185d", "#4b5563"};
 
@@ -141,6 +141,7 @@ struct Labels {
   struct Reply {
     Label label;
     std::optional<std::size_t> call;  // its row
+    bool is_error = false;
   };
   std::vector<Reply> replies;
 };
@@ -151,6 +152,13 @@ std::string cause_text(const Row& row) {
   if (event.kind == Kind::Timer) return "timer " + event.text;
   if (event.kind == Kind::Crash) return event.text.empty() ? "crash" : "crash: " + event.text;
   return event.text + (row.is_repeated ? " (repeated)" : "");
+}
+
+/// An application's reply begins with its status (agents/entities/call.hpp).
+bool is_error_reply(std::string_view text) {
+  constexpr std::array<std::string_view, 6> kStatuses{"refused",  "invalid",     "not-found",
+                                                      "conflict", "unavailable", "failed"};
+  return std::ranges::contains(kStatuses, text.substr(0, text.find(' ')));
 }
 
 class Drawing {
@@ -204,6 +212,7 @@ class Drawing {
         labels.changes.add((each.peer.empty() ? "#" : each.peer) + " " + each.text, wrap_);
       if (each.kind != Kind::Reply) continue;
       Labels::Reply& reply = labels.replies.emplace_back();
+      reply.is_error = is_error_reply(each.text);
       std::deque<std::size_t>& calls = open_calls_[{row.lifeline, each.id}];
       if (!calls.empty()) {
         reply.call = calls.back();
@@ -390,12 +399,13 @@ class Drawing {
     const int line = y_ + reply.label.height() + 2;
     const int from = reply.call ? row_y_[*reply.call] : y;
     const int end = x - reply.label.width - 30;
-    back_ += svg::rect(
-        x - 4, from, 8, line - from,
-        fmt::format("fill='#8fd3a5' fill-opacity='.6' stroke='{}' stroke-width='.8'", kGreen));
-    arrows_ += svg::path(fmt::format("M{} {}H{}", x - 4, line, end + 6), stroke(kGreen));
-    front_ += legible(reply.label, end + 14, y_, "font-weight='bold' " + fill(kGreen)) +
-              arrowhead(end, line, -1, kGreen);
+    const std::string_view colour = reply.is_error ? kRed : kGreen;
+    back_ += svg::rect(x - 4, from, 8, line - from,
+                       fmt::format("fill='{}' fill-opacity='.6' stroke='{}' stroke-width='.8'",
+                                   reply.is_error ? "#f2a9a9" : "#8fd3a5", colour));
+    arrows_ += svg::path(fmt::format("M{} {}H{}", x - 4, line, end + 6), stroke(colour));
+    front_ += legible(reply.label, end + 14, y_, "font-weight='bold' " + fill(colour)) +
+              arrowhead(end, line, -1, colour);
     y_ = line + 6;
   }
 

@@ -3,6 +3,7 @@ import contextlib
 import json
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 
@@ -37,6 +38,14 @@ def spread(caller):
 @ovid.invariant
 def one_is_blank(world):
     assert sum(bool(each.text) for each in world.entities(Note).values()) < 4, {text!r}
+"""
+DOORS = """import ovid
+
+class Door(ovid.Entity):
+    @ovid.public
+    def enter(self) -> None:
+        if self.key == "locked":
+            raise ovid.Refused("no key")
 """
 needs_browser = pytest.mark.skipif(not (shutil.which("chromium") and shutil.which("chromedriver")),
                                    reason="needs chromium and chromedriver")
@@ -134,6 +143,15 @@ def test_a_user_steps_branches_and_searches(address):
         settle()
         assert "write opened" in diagram()
         assert page.run("return document.scripts.length") == 3 and page.errors() == []
+
+
+def test_a_refusal_is_not_drawn_like_a_result(tmp_path):
+    (tmp_path / "doors.py").write_text(DOORS)
+    service = 'name = "doors"\nboxes.a = "127.0.0.1:5401"\nagents.it.type = "python:doors"\n'
+    with serving(support.OVID, tmp_path, service, "ordered") as address:
+        for key, reply, colour in ("open", "null", "#13753a"), ("locked", "refused", "#c62828"):
+            diagram = ask(address, "/position", ["start", f"call it Door/{key}/enter"])["diagram"]
+            assert re.search(f"fill='{colour}'><text[^>]*>{reply}", diagram), diagram
 
 
 @needs_browser
