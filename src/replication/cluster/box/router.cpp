@@ -377,7 +377,9 @@ void Router::complete(Ticket ticket, Result result) {
   RoutedCall& call = client.at(ticket);
   mark_changed(ticket.first, client);
   if (call.forwarded()) client.order.remove(call.forwarded()->as_read);
-  if (call.is_joined() && call.forwarded() && result.outcome == Outcome::Replied)
+  // The reads of a joined call that gets a RESP error are sent again, and are counted then.
+  if (call.is_joined() && call.forwarded() && result.outcome == Outcome::Replied &&
+      !result.text.starts_with('-'))
     joined_reads_[call.forwarded()->group] += call.members - 1;
   switch (result.outcome) {
     case Outcome::Redirected:

@@ -101,6 +101,19 @@ def test_the_rate_of_reads_counts_each_command_of_a_pipeline(service):
     assert measured(address, "reads") == pytest.approx(2000, rel=0.25)
 
 
+def test_reads_that_are_repeated_singly_count_once(service):
+    service.configure(store_service())
+    service.start_all()
+    client, large = service.redis("a"), "x" * 600_000
+    client.pipeline([("set", "large", large)])
+    client.pipeline([("get", "k")] * 1000)  # Short replies let the gateway join further reads.
+    address = serve(service)
+    next_view(address)
+    assert all(client.pipeline([("get", "k")] * 58 + [("get", "large")] * 2)[58:])
+    next_view(address)
+    assert measured(address, "reads") == pytest.approx(60, rel=0.25)
+
+
 def check_a_large_grid(page):
     """The page must have lost contact, or a survey would replace the grid."""
     page.run(ENLARGE)
