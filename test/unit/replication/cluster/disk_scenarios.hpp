@@ -42,6 +42,14 @@ OVID_SCENARIO(many_boxes_wait_for_each_others_long_purges) {
   same(grid.purge(), "");
 }
 
+/// Each purge takes about three times as long as the other box would wait for it.
+OVID_SCENARIO(a_long_purge_gives_way_to_another_box) {
+  SharedDiskGrid grid("ab", 16, 16);
+  leave_room_for_one_snapshot(grid);
+  grid.rounds_per_plan = 30;
+  same(grid.purge(), "");
+}
+
 OVID_SCENARIO(snapshots_that_begin_together_do_not_all_go_on) {
   SharedDiskGrid grid("abc", 1, 96);
   grid.leave_free(grid.replica_bytes() * 5 / 2);
