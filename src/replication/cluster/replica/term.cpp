@@ -16,6 +16,10 @@ namespace {
 
 /// A replica that is at most this far behind has caught up.
 constexpr std::size_t kCaughtUpTicks = 4;
+/// The reports of a distant replica are always older. It has caught up once it has stayed within
+/// the first number of ticks for the second.
+constexpr std::size_t kDistantLagTicks = 20;
+constexpr int kSteadyLagTicks = 50;
 /// Between attempts to start a stopped agent, or to repeat a failed import.
 constexpr int kRetryTicks = 25;
 /// How long calls wait for the routes of an agent that has just started.
@@ -77,7 +81,7 @@ void Term::check_invariants() const {
               "a label names only what has been proposed");
   base::check(!switch_ || proposed_.empty(), "a switch of the version is the first entry");
   base::check(!closed_ || next_voters_, "only a change of voters closes a term");
-  base::check(!recent_.empty() && recent_.size() <= kCaughtUpTicks &&
+  base::check(!recent_.empty() && recent_.size() <= kDistantLagTicks &&
                   recent_.back() <= applier_.position().next,
               "newcomers are compared with a recently applied slot");
   importer_.check_invariants();
@@ -322,6 +326,27 @@ void Term::review() {
     review_voters();
 }
 
+bool Term::is_within(const ReplicaStatus& status, std::size_t ticks) const {
+  return status.epoch > 0 &&
+         status.applied >= recent_[recent_.size() - std::min(ticks, recent_.size())];
+}
+
+void Term::count_steady_lags() {
+  const auto before = std::exchange(steady_lags_, {});
+  for (const auto& [box, report] : box_.up) {
+    const ReplicaStatus* status = status_of(box_.up, box, group_);
+    if (!status || !is_within(*status, kDistantLagTicks)) continue;
+    int ticks = before.contains(box) ? before.at(box) : 0;
+    if (ticks < kSteadyLagTicks && !is_within(*status, kCaughtUpTicks)) ++ticks;
+    if (ticks > 0) steady_lags_[box] = ticks;
+  }
+}
+
+bool Term::has_caught_up(BoxNumber box, const ReplicaStatus& status) const {
+  const bool is_distant = steady_lags_.contains(box) && steady_lags_.at(box) == kSteadyLagTicks;
+  return is_within(status, is_distant ? kDistantLagTicks : kCaughtUpTicks);
+}
+
 /// Nullopt unless every newcomer, and a majority of all, has caught up.
 std::optional<Voters> Term::voters_for(const std::vector<BoxNumber>& boxes) const {
   const Voters& present = applier_.position().voters;
@@ -329,7 +354,7 @@ std::optional<Voters> Term::voters_for(const std::vector<BoxNumber>& boxes) cons
   std::size_t ready = 0;
   for (const BoxNumber box : boxes) {
     const ReplicaStatus* status = status_of(box_.up, box, group_);
-    const bool is_ready = status && status->epoch > 0 && status->applied >= recent_.front();
+    const bool is_ready = status && has_caught_up(box, *status);
     if (!is_ready && !present.contains(box)) return std::nullopt;
     voters[box] = is_ready ? status->id : present.at(box);
     ready += is_ready ? 1 : 0;
@@ -356,7 +381,8 @@ void Term::tick() {
   if (box_.now() >= next_discard_warning_) log_discards();
   report_progress();
   recent_.push_back(applier_.position().next);
-  if (recent_.size() > kCaughtUpTicks) recent_.pop_front();
+  if (recent_.size() > kDistantLagTicks) recent_.pop_front();
+  count_steady_lags();
   reads_.tick();
   timekeeper_.tick();
   for (const GroupId peer : transmitter_.tick()) propose(tagged(Expire{peer}));

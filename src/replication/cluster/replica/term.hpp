@@ -114,6 +114,10 @@ class Term {
   bool expires_by_timer() const;
   bool pauses_timers() const;
   void propose_due_timers();
+  /// Returns whether the replica has reported what this one had applied so many ticks ago.
+  bool is_within(const ReplicaStatus& status, std::size_t ticks) const;
+  void count_steady_lags();
+  bool has_caught_up(BoxNumber box, const ReplicaStatus& status) const;
   std::optional<Voters> voters_for(const std::vector<BoxNumber>& boxes) const;
   void raise_level();
   bool is_connecting();
@@ -161,6 +165,8 @@ class Term {
   std::optional<Voters> next_voters_;    // the last entry of the term
   bool closed_ = false;                  // it has been proposed
   std::deque<paxos::Slot> recent_;       // the applied slot at the last few ticks
+  /// For each replica, the ticks in which it has trailed since it was last far behind.
+  std::map<BoxNumber, int> steady_lags_;
   int ticks_ = 0;
   bool has_checked_timers_ = false;
 };

@@ -28,6 +28,32 @@ OVID_SCENARIO(a_newcomer_votes_only_with_durable_data) {
   same(grid.call('a', "get k"), "v");
 }
 
+/// Adds box d to a store under constant writes. Returns whether it votes within a minute.
+inline bool joins_under_writes(std::string_view distant, int delay_ms) {
+  DefaultStoreGrid grid;
+  grid.run(3000);
+  for (const char box : distant) grid[box].delay = std::chrono::milliseconds(delay_ms);
+  grid.place("abcd", 4);
+  grid.start("d");
+  grid.run(10'000);
+  grid.apply();
+  for (int writes = 0; writes < 1200 && grid.status('a').voters.size() < 4; ++writes) {
+    grid.begin('a', "put k v");
+    grid.run(50);
+  }
+  require(grid.status('d').epoch > 0, "the newcomer has no snapshot");
+  return grid.status('a').voters.size() == 4;
+}
+
+OVID_SCENARIO(a_distant_newcomer_votes_although_the_writes_never_pause) {
+  require(joins_under_writes("d", 600), "a distant newcomer does not vote");
+  require(joins_under_writes("abcd", 300), "a newcomer among distant voters does not vote");
+}
+
+OVID_SCENARIO(a_newcomer_that_stays_far_behind_does_not_vote) {
+  require(!joins_under_writes("d", 2500), "the newcomer votes");
+}
+
 OVID_SCENARIO(harmful_changes_are_refused) {
   ProbeGrid grid(kStore);
   grid.kill("c");
