@@ -24,10 +24,6 @@ foreach line : fs.read('campaigns.ini').split('\n')
     campaigns += [simulator, name]
   endif
 endforeach
-# With this seed, one step terminates workflows of two partitions whose times differ.
-test('terminate in several partitions', stream, args: ['sim', files('auctions.toml'), '--apply',
-  files('auctions_spread.toml'), '--seconds', '20', '--mix', 'releases', '--seeds', '20270105'],
-  suite: ['sim', 'regular'], timeout: 120)
 test('rare states', python, args: ['-B', files('rare_states_test.py')], suite: ['sim', 'regular'])
 test('fresh seeds', python, args: ['-B', files('fresh_seeds.py'), ovid, campaigns],
   suite: ['long', 'timed'], is_parallel: false, timeout: 0)

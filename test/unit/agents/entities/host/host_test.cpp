@@ -5,6 +5,7 @@
 #include "../test_shard.hpp"
 #include <gtest/gtest.h>
 
+#include "agents/entities/host/shard_records.hpp"
 #include "agents/entities/outcome_checks.hpp"
 
 namespace ovid::entities {
@@ -346,6 +347,17 @@ TEST(EntityHost, AFreezeStopsBothEndsOfALaneUntilItExpires) {
   EXPECT_EQ(shard.request("Box/a/act"), "ok null");
   shard.advance(5s);
   EXPECT_EQ(offer(shard, "x", "a", 1, "take"), "ok 1");
+}
+
+/// One step of an operator may terminate workflows in several partitions, whose times differ.
+TEST(ShardRecords, ReportsNoTimeOfAnotherPartitionForAnEvent) {
+  TestShard shard;
+  HostState host{shard.application, 1, 1, Limits(shard.attributes)};
+  ShardRecords records(host, shard, shard, false);
+  ASSERT_NE(partition_of("a"), partition_of("b"));
+  const base::Duration time = records.event_time(partition_of("a"));
+  EXPECT_EQ(records.noted_time_of({Event::Cause::Call, {"Box", "a"}, "act"}), time);
+  EXPECT_EQ(records.noted_time_of({Event::Cause::Call, {"Box", "b"}, "act"}), std::nullopt);
 }
 
 }  // namespace
