@@ -159,7 +159,6 @@ void BoxWorkers::follow(const cluster::Layout& layout, const std::string& box) {
     handler_worker(key);
     if (!kind.application->schema().tasks.empty()) task_worker(key);
   }
-  has_layout_ |= !layout.spec.agents.empty();
   const auto is_unused = [&](const auto& each) {
     return !wanted.contains(each.first) && each.second.use_count() == 1;
   };
@@ -169,6 +168,7 @@ void BoxWorkers::follow(const cluster::Layout& layout, const std::string& box) {
   // A box that is joining the grid has yet to learn which workers it needs.
   const bool knows_workers =
       !handlers_.empty() || (layout.spec.boxes.contains(box) && !layout.change);
+  has_layout_ |= knows_workers && !layout.spec.agents.empty();
   if (knows_workers && std::ranges::all_of(tasks_, has_started) &&
       std::ranges::all_of(handlers_, has_started))
     is_booting_ = false;
