@@ -332,14 +332,15 @@ Stages run_stages(const Model& model, const Schedule& schedule, int stages_max, 
     return sim::is_same_check(one.violation.value(), other.violation.value());
   };
   // Calls that nobody has asked for are no repair for most checks, and so not worth a long run.
-  const auto is_beyond_repair = [&] {
-    return checks == FinalChecks::All && are_alike(first, trial) && has_invented_calls(model) &&
-           run_stages(model, schedule, stages_max, skips_checks,
-                      FinalChecks::UndeclaredWithWorkloads)
-               .trial.violation;
-  };
+  if (has_called && checks == FinalChecks::All && are_alike(first, trial) &&
+      has_invented_calls(model)) {
+    const Stages uninvented =
+        run_stages(model, schedule, stages_max, skips_checks, FinalChecks::UndeclaredWithWorkloads);
+    if (uninvented.trial.violation)
+      return {are_alike(first, uninvented.trial) ? first : uninvented.trial, has_called};
+  }
   // The later stages give timers only one lap, but the further calls may have started a long chain.
-  const Trial settled = !has_called || is_beyond_repair() ? first : run(Schedule(called), 1);
+  const Trial settled = has_called ? run(Schedule(called), 1) : first;
   if (!settled.violation) return {settled, has_called};
   // Further calls that have not helped would bury the cause in the report.
   if (are_alike(first, settled)) return {first, has_called};

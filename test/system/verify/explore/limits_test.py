@@ -305,6 +305,8 @@ def test_a_final_check_may_need_further_calls_and_then_many_timers(service, call
     ovid.explore(service(OVEN, calls, reaching(900, options=options)), depth=1, walks=0)
 
 
-def test_the_check_is_blamed_that_still_fails_after_further_calls_and_many_timers(service):
-    file = service(OVEN, BAKE, reaching(900), reaching(901, "is_burnt"))
+@pytest.mark.parametrize("calls, options", [(BAKE, ""), ("", "(further_calls=True)")],
+                         ids=["story", "invented"])
+def test_the_check_is_blamed_that_fails_despite_calls_and_many_timers(service, calls, options):
+    file = service(OVEN, calls, reaching(900, options=options), reaching(901, "is_burnt"))
     assert "violates an invariant: is_burnt" in str(failure_of(file, depth=1, walks=0))
