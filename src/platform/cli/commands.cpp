@@ -24,13 +24,23 @@ std::string option_suggestion(const CLI::App& command) {
   return {};
 }
 
-/// The parser takes any next word as a value, so only the last word can lack one.
-std::optional<std::string> missing_value(const CLI::App& command, std::string last_word) {
-  if (last_word.ends_with('=')) last_word.pop_back();
-  const CLI::Option* option = command.get_option_no_throw(last_word);
-  if (!option || !option->nonpositional() || option->get_expected_min() == 0) return std::nullopt;
-  return fmt::format("{} needs a value, {}: {}", last_word, option->get_type_name(),
-                     option->get_description());
+/// Names the first option that lacks its value. The parser takes any next word as one, and then
+/// blames what follows that word.
+std::optional<std::string> missing_value(const CLI::App& command,
+                                         const std::vector<std::string>& words) {
+  const auto option_named = [&](const std::string& word) {
+    return word.starts_with('-') ? command.get_option_no_throw(word.substr(0, word.find('=')))
+                                 : nullptr;
+  };
+  for (auto word = words.begin(); word != words.end() && *word != "--"; ++word) {
+    const std::string name = word->ends_with('=') ? word->substr(0, word->size() - 1) : *word;
+    const CLI::Option* option = name.contains('=') ? nullptr : option_named(name);
+    if (option && option->get_expected_min() > 0 &&
+        (word + 1 == words.end() || option_named(word[1])))
+      return fmt::format("{} needs a value, {}: {}", name, option->get_type_name(),
+                         option->get_description());
+  }
+  return std::nullopt;
 }
 
 std::string command_suggestion(const std::string& word, const std::vector<std::string>& names,
@@ -95,10 +105,11 @@ std::any read_command(const std::vector<std::string>& words, const Help& program
       return with_dash_notes(usage_error("ovid", *error, usage), words);
     return options;
   } catch (const CLI::ExtrasError& extras) {
-    return with_dash_notes(
-        usage_error(app.get_name(), extras.what() + option_suggestion(named), usage), words);
+    const std::string error =
+        missing_value(named, words).value_or(extras.what() + option_suggestion(named));
+    return with_dash_notes(usage_error(app.get_name(), error, usage), words);
   } catch (const CLI::ArgumentMismatch& mismatch) {
-    const std::string error = missing_value(named, words.back()).value_or(mismatch.what());
+    const std::string error = missing_value(named, words).value_or(mismatch.what());
     return with_dash_notes(usage_error(app.get_name(), error, usage), words);
   } catch (const CLI::ParseError& stopped) {
     return with_dash_notes(answer_to(app, stopped, usage), words);

@@ -87,6 +87,8 @@ def test_a_missing_argument_is_called_by_its_name(service):
             "resume": "expected east or kv or west",
             "call Account/alice/balance --wait": "--wait needs a value, 0..86400: seconds to wait",
             "call Account/alice/balance --box=": "--box needs a value, BOX: call through",
+            "status --box --probe ready": "--box needs a value, BOX:",
+            "status --box= --probe ready": "--box needs a value, BOX:",
             "backup kv -o": "-o needs a value, BACKUP: backup file",
             "restore kv": "a source is required",
             "call": "TEXT is required", "call kv": "TEXT is required",
