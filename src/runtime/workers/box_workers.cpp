@@ -159,17 +159,18 @@ void BoxWorkers::follow(const cluster::Layout& layout, const std::string& box) {
     handler_worker(key);
     if (!kind.application->schema().tasks.empty()) task_worker(key);
   }
+  has_layout_ |= !layout.spec.agents.empty();
+  // An added box starts the workers of its own file, and keeps them while the grid admits it.
+  if (layout.change)
+    for (const auto& [name, agent] : layout.change->target.agents)
+      if (std::ranges::contains(agent.boxes, box)) wanted.emplace(name, agent.type);
   const auto is_unused = [&](const auto& each) {
     return !wanted.contains(each.first) && each.second.use_count() == 1;
   };
   std::erase_if(handlers_, is_unused);
   std::erase_if(tasks_, is_unused);
   const auto has_started = [](const auto& each) { return each.second->restarts().has_started(); };
-  // A box that is joining the grid has yet to learn which workers it needs.
-  const bool knows_workers =
-      !handlers_.empty() || (layout.spec.boxes.contains(box) && !layout.change);
-  has_layout_ |= knows_workers && !layout.spec.agents.empty();
-  if (knows_workers && std::ranges::all_of(tasks_, has_started) &&
+  if (has_layout_ && std::ranges::all_of(tasks_, has_started) &&
       std::ranges::all_of(handlers_, has_started))
     is_booting_ = false;
 }

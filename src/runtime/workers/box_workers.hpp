@@ -83,7 +83,7 @@ class BoxWorkers final : public net::Source {
   WorkerExits exits_;  // is destroyed after the workers, so it waits for all of them at once
   std::map<Key, std::shared_ptr<HandlerWorker>> handlers_;
   std::map<Key, std::shared_ptr<TaskWorker>> tasks_;
-  bool has_layout_ = false;  // True once a layout has told it which workers it needs.
+  bool has_layout_ = false;  // True once it has followed a layout with agents.
   bool is_booting_ = true;   // until its first workers have started
   bool is_stopped_ = false;
 };

@@ -371,19 +371,19 @@ class SlowStarts(unittest.TestCase):
             self.service.stop("a")
         self.assertNotIn("has not started", self.service.log("a"))
 
-    def test_the_first_worker_of_an_added_box_has_as_long_as_that_of_a_founder(self):
+    def test_an_added_box_keeps_its_first_worker_while_it_is_admitted(self):
         service, settings = self.service, self.service.settings()
         service.start_all()
         settings["boxes"]["b"] = "127.0.0.1:5402"
         settings["agents"]["it"]["replicas"] = 2
         service.configure(settings)
-        plan = service.directory / "handlers"
-        self.plan("", "", "take(15)")  # The new box and the command first load the program.
+        pid = service.directory / "pid"
+        # The box loads the program, and then starts its worker.
+        self.plan("", "pathlib.Path('pid').write_text(str(os.getpid()))")
         service.start("b")
-        self.assertTrue(support.eventually(lambda: plan.read_text() == "\ntake(15)"))
+        worker = int(support.eventually(lambda: pid.exists() and pid.read_text()))
         service.check("apply", service.file, "--yes")
-        self.assertEqual(plan.read_text(), "")
-        self.assertNotIn("has not started", service.log("b"))
+        self.assertTrue(runs(worker))
 
     def test_a_worker_that_exceeds_its_time_is_started_again(self):
         for role, statements in ("handlers", ["", "take(61)"]), ("tasks", ["take(61)"]):
