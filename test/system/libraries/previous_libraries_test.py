@@ -22,6 +22,7 @@ CHECKOUT = re.compile(r"/[\w./-]*/(?=test/system/libraries/)")
 ADDED = {("go", "error"): r"( \((in Flow\.\w+(, flow\.go:\d+)?|flow\.go:\d+)\))?",
          ("js", "error"): r"( \(flow\.mjs:\d+\))?",
          ("js", "traceback"): r"(\n    at .*/flow\.mjs:\d+:\d+\)?)*"}
+SPIN = "kept waiting for a handle that has itself ended with TimedOut"
 
 
 @pytest.fixture
@@ -40,6 +41,8 @@ def previous(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, Lib
 
 def is_excused(language: str, name: str, today: Any, before: Any) -> bool:
     """Whether a member of a reply differs only in its paths, or as intended since that release."""
+    if (language, name) == ("js", "log"):  # That release counted a gather as a round of a spin.
+        return (today or []) == [each for each in before or [] if SPIN not in each["text"]]
     if name not in ("error", "traceback") or not (today and before):
         return False
     today, before = CHECKOUT.sub("", today), CHECKOUT.sub("", before)

@@ -301,7 +301,7 @@ export class Replay {
         describe: () => listed(open.length > 0 ? open : waits, "and"),
         read() {
           waits.find(({ entry }) => "gave_up" in entry.outcome)?.read();
-          return waits.map((wait) => wait.read());
+          return waits.map(({ entry, text }) => resultOf(entry.outcome, text));
         },
         onRead: () => waits.forEach((wait) => wait.onRead()),
       };
