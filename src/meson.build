@@ -248,14 +248,12 @@ kvs = static_library('ovid_agents_kvs', kvs_files, dependencies: [core_dep, scri
 entities = static_library('ovid_agents_entities', entities_files,
   dependencies: [core_dep, nlohmann_json],
   override_options: split.get('agents_entities', unity), build_by_default: false)
-legacy_json_sources = [legacy_json_files, legacy_json_box_files, legacy_json_config_files,
-  legacy_json_kvs_files, legacy_json_replication_files]
-legacy_json = static_library('ovid_agents_legacy_json', legacy_json_sources,
-  dependencies: [platform_dep, nlohmann_json],
-  override_options: split.get('agents_legacy_json', unity), build_by_default: false)
-kinds = static_library('ovid_agents_kinds', kinds_files, kinds_agents_files, kinds_examples_files,
-  dependencies: [platform_dep, nlohmann_json],
-  override_options: warm + split.get('agents_kinds', unity), build_by_default: false)
+agents_sources = [kinds_files, kinds_agents_files, kinds_examples_files, legacy_json_files,
+  legacy_json_box_files, legacy_json_config_files, legacy_json_kvs_files,
+  legacy_json_replication_files]
+# The replicas of JSON configurations handle messages, but exist only for compatibility.
+agents = static_library('ovid_agents', agents_sources, dependencies: [platform_dep, nlohmann_json],
+  override_options: warm + split.get('agents', unity), build_by_default: false)
 
 runtime_labs = static_library('ovid_runtime_labs', server_log_files, server_node_files,
   server_terminal_files, server_node_options_files, server_node_keys_files,
@@ -277,7 +275,7 @@ operator = static_library('ovid_runtime_operator', operator_sources,
 server = static_library('ovid_runtime_server',
   server_options_files, server_security_files, server_service_files,
   dependencies: [platform_dep, nlohmann_json, tomlplusplus],
-  override_options: split.get('runtime_server', unity), build_by_default: false)
+  override_options: warm + split.get('runtime_server', unity), build_by_default: false)
 
 sim = static_library('ovid_verify_sim',
   sim_files, sim_checkers_files, sim_faults_files, sim_network_files, dependencies: core_dep,
@@ -288,12 +286,9 @@ sim_service = static_library('ovid_verify_sim_service',
   dependencies: [platform_dep, nlohmann_json],
   override_options: warm + split.get('verify_sim_service', unity), build_by_default: false)
 # timer_create is in librt before glibc 2.34.
-exec = static_library('ovid_verify_exec', exec_files,
-  dependencies: [core_dep, cpp.find_library('rt', required: false)],
-  override_options: warm + split.get('verify_exec', unity), build_by_default: false)
-maelstrom = static_library('ovid_verify_maelstrom', maelstrom_files, maelstrom_workloads_files,
-  dependencies: [core_dep, nlohmann_json],
-  override_options: warm + split.get('verify_maelstrom', unity), build_by_default: false)
+verify = static_library('ovid_verify', maelstrom_files, maelstrom_workloads_files, exec_files,
+  dependencies: [core_dep, nlohmann_json, cpp.find_library('rt', required: false)],
+  override_options: warm + split.get('verify', unity), build_by_default: false)
 stepper_page = custom_target(input: 'verify/explore/stepper/page/stepper.html',
   output: 'stepper_page.cpp',
   depend_files: sequence_scripts + files('verify/explore/stepper/page/stepper.css',
@@ -307,15 +302,25 @@ app_labs = static_library('ovid_app_labs',
   app_commands_chat_files, app_commands_watch_files, app_launch_files,
   dependencies: [core_dep, zmq],
   override_options: cold + split.get('app_labs', unity), build_by_default: false)
+status_page = custom_target(input: 'app/commands/status/page/status.html',
+  output: 'status_html.cpp', depend_files: status_page_files,
+  command: [join_text, 'app/commands/status/status_page.hpp', 'ovid::app::kStatusPage'])
 app = static_library('ovid_app',
+  status_page,
   app_files,
   app_commands_config_files,
+  app_commands_deploy_files,
   app_commands_doctor_files,
+  app_commands_entities_files,
+  app_commands_explore_files,
   app_commands_grid_files,
   app_commands_inspect_files,
+  app_commands_keys_files,
   app_commands_labs_files,
   app_commands_maelstrom_files,
+  app_commands_operate_files,
   app_commands_sim_files,
+  app_commands_status_files,
   app_commands_monitor_files,  # last, because curses.h defines many macros
   cpp_args: [
     zlib.found() ? '-DOVID_HAS_ZLIB' : [],
@@ -323,21 +328,8 @@ app = static_library('ovid_app',
     ncurses.found() ? '-DOVID_HAS_NCURSES' : [],
     prometheus.found() ? '-DOVID_HAS_PROMETHEUS' : [],
   ],
-  dependencies: [platform_dep, ncurses, nlohmann_json, prometheus, zlib],
+  dependencies: [platform_dep, ncurses, nlohmann_json, prometheus, tomlplusplus, zlib],
   override_options: cold + split.get('app', unity), build_by_default: false)
-status_page = custom_target(input: 'app/commands/status/page/status.html',
-  output: 'status_html.cpp', depend_files: status_page_files,
-  command: [join_text, 'app/commands/status/status_page.hpp', 'ovid::app::kStatusPage'])
-commands = static_library('ovid_app_commands',
-  app_commands_deploy_files,
-  app_commands_entities_files,
-  app_commands_explore_files,
-  app_commands_keys_files,
-  app_commands_operate_files,
-  app_commands_status_files,
-  status_page,
-  dependencies: [platform_dep, nlohmann_json, tomlplusplus],
-  override_options: cold + split.get('app_commands', unity), build_by_default: false)
 # It embeds the examples and the libraries for Go and JavaScript, and so is compiled most often.
 new = static_library('ovid_app_commands_new', app_commands_new_files,
   dependencies: core_dep,
@@ -348,9 +340,9 @@ labs_libraries = [core_mesh, core, platform_mesh, platform, replication_labs, la
 # These make the program without its main function, so that tests and libovid can use it. The linker
 # keeps the first copy of an inline function, so the less optimized libraries come last.
 libraries = [core_mesh, core, explore, history, platform_mesh, platform, replication_labs, cluster,
-  kvs, entities, sim, labs, legacy_json, server, workers, gateways, http, agents_labs, runtime_labs,
-  kinds, sim_service, analysis_mesh, analysis_labs, analysis, operator, exec, maelstrom, config,
-  commands, web, cli, app_labs, app, new]
+  kvs, entities, sim, labs, workers, gateways, server, http, agents_labs, runtime_labs, agents,
+  sim_service, analysis_mesh, analysis_labs, analysis, operator, verify, config, web, cli, app_labs,
+  app, new]
 app_dep = declare_dependency(link_with: libraries, dependencies: platform_dep)
 
 # The benchmark, also without main. It compares the store with SQLite if that is there.

@@ -1,6 +1,6 @@
 # The protocol with planted bugs; see ../../support/planted.
 paxos_sources = [replication_labs_sources, labs_sources]
-replica_sources = [replication_labs_sources, legacy_json_sources]
+replica_sources = [replication_labs_sources, agents_sources]
 planted_paxos = custom_target('planted_paxos.cpp',
   input: ['planted.txt', paxos_sources], output: 'planted_paxos.cpp',
   depend_files: plant, command: [plant_command, paxos_sources], build_by_default: true)

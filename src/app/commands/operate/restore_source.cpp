@@ -71,7 +71,7 @@ void report_fatal_call(int signal) {
     for (std::size_t i = kDigits; i > 0; --i, name /= 16)
       line[kText.size() + i - 1] = "0123456789abcdef"[name % 16];
     line.back() = '\n';
-    [[maybe_unused]] const auto written = write(STDERR_FILENO, line.data(), line.size());
+    [[maybe_unused]] const auto written = ::write(STDERR_FILENO, line.data(), line.size());
   }
   raise(signal);  // which now has its default action
 }
