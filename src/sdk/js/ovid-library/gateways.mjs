@@ -119,8 +119,7 @@ export class Gateways {
     if (tls && this.urls.some(({ protocol }) => protocol === "http:")) {
       fail("with the option tls, each address must begin with https://");
     }
-    // Node.js 18 would try only the first IP address of a name.
-    const options = { keepAlive: true, timeout: IDLE_MS_MAX, autoSelectFamily: true };
+    const options = { keepAlive: true, timeout: IDLE_MS_MAX };
     const secureContext = tls && createSecureContext(tls);
     this.#agents = {
       "http:": new http.Agent(options),

@@ -8,8 +8,6 @@
 // No object of an application can be mistaken for these. Earlier copies of the library wrote every
 // zero as 0, this one refuses to store the mark, and it never looks for one in a client's JSON.
 
-import { randomUUID } from "node:crypto";
-
 import { fail, isObject, isRecord, RESULT_BYTES_MAX, show, Unstorable } from "./errors.mjs";
 
 const MARK = '"$ovid":-0.0';
@@ -251,14 +249,9 @@ export const decodeFromClient = decoderWith({ hasMarks: false, isBare: true });
 
 /** Parses plain JSON, with a bigint for each integer that is not a safe one. */
 export function decodeWithBigints(text) {
-  const value = JSON.parse(text);
-  if (!/\d{16}/.test(text)) return value;
-  // Node.js 18 does not show a reviver the digits, so each such integer becomes a marked string.
-  const mark = randomUUID();
-  const isBig = (token) => /^-?\d+$/.test(token) && !isExact(token);
-  const marked = text.replace(TOKENS, (token) => (isBig(token) ? `"${mark}${token}"` : token));
-  return JSON.parse(marked, (_, each) =>
-    typeof each === "string" && each.startsWith(mark) ? BigInt(each.slice(mark.length)) : each,
+  if (!/\d{16}/.test(text)) return JSON.parse(text);
+  return JSON.parse(text, (_, each, { source }) =>
+    typeof each === "number" && /^-?\d+$/.test(source) && !isExact(source) ? BigInt(source) : each,
   );
 }
 
