@@ -81,7 +81,7 @@ RestateCluster::RestateCluster(const Choice& choice, int partitions,
   const auto installation = std::filesystem::absolute(choice.restate);
   const std::string server = find_restate_server(installation);
   const std::string node_js = app::program_in_path("node");
-  if (node_js.empty()) throw BenchError("--restate needs Node.js 22 in PATH");
+  if (node_js.empty()) throw BenchError("--restate needs Node.js in PATH");
   const auto start = [&](const std::vector<std::string>& command, int port) {
     connect_to(port, processes_.emplace_back(run_without_environment(command, choice.sessions)));
   };

@@ -13,7 +13,7 @@
 namespace ovid::bench {
 
 inline constexpr std::string_view kHowToInstallRestate =
-    "with Node.js 22 in PATH, run `npm install --ignore-scripts --prefix DIR "
+    "with Node.js in PATH, run `npm install --ignore-scripts --prefix DIR "
     "@restatedev/restate-server @restatedev/restate-sdk`, and pass --restate DIR";
 
 /// Failures throw BenchError.
