@@ -20,8 +20,8 @@ constexpr std::size_t kEntityBatchMin = 1000;
 }  // namespace
 
 std::string list_entities(const OperatorOptions& options, const std::string& request) {
-  using Json = nlohmann::ordered_json;
-  const Json asked = Json::parse(request, nullptr, false);
+  using nlohmann::ordered_json;
+  const ordered_json asked = ordered_json::parse(request, nullptr, false);
   if (!asked.is_object()) throw std::invalid_argument("expected a JSON object");
   const std::string agent = asked.value("agent", "");
   entities::Visit visit{.type = asked.value("type", "")};
@@ -34,7 +34,7 @@ std::string list_entities(const OperatorOptions& options, const std::string& req
   const auto kind = client.is_application(agent);
   if (const auto* error = std::get_if<std::string>(&kind)) throw std::runtime_error(*error);
   if (!std::get<bool>(kind)) throw std::invalid_argument(agent + " is not an application");
-  Json found = Json::array();
+  ordered_json found = ordered_json::array();
   std::vector<std::uint8_t> cursor;
   const auto call = [&](const std::string& text, entities::Partition) {
     return client.call(agent, text);
@@ -49,8 +49,9 @@ std::string list_entities(const OperatorOptions& options, const std::string& req
     return found.size() < kEntityBatchMin;
   });
   if (failure) throw std::runtime_error(failure->text);
-  const Json batch{{"entities", found}, {"cursor", cursor.empty() ? Json() : Json(cursor)}};
-  return batch.dump(-1, ' ', false, Json::error_handler_t::replace);
+  const ordered_json batch{{"entities", found},
+                           {"cursor", cursor.empty() ? ordered_json() : ordered_json(cursor)}};
+  return batch.dump(-1, ' ', false, ordered_json::error_handler_t::replace);
 }
 
 }  // namespace ovid::app
