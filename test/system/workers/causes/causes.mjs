@@ -1,5 +1,5 @@
 // This is causes.py in JavaScript. The test also turns it into TypeScript.
-import { readFile } from "node:fs/promises";
+import { stat } from "node:fs/promises";
 
 import * as ovid from "ovid-agents";
 import { descendInPackage } from "recursive";
@@ -23,7 +23,7 @@ function fail(cause) {
 const work = ovid.task({
   run: async (task, cause) => /* task work */ {
     await task.sleep(0);
-    if (cause === "rejected") await readFile("/nothing"); // rejected
+    if (cause === "rejected") await stat("/nothing"); // rejected
     fail(cause);
   },
   timeout: 60,
