@@ -56,7 +56,10 @@ function checkReplay(deed, remedy, source = undefined) {
 /** Makes each of these functions call `apply`, as a trap of a Proxy does. */
 function intercept(owner, names, apply) {
   for (const name of names.filter((each) => typeof owner?.[each] === "function")) {
-    owner[name] = new Proxy(owner[name], { apply: (...call) => apply(name, ...call) });
+    const value = new Proxy(owner[name], { apply: (...call) => apply(name, ...call) });
+    // An assignment would throw if the function is read-only.
+    if (Reflect.set(owner, name, value)) continue;
+    Object.defineProperty(owner, name, { value, writable: true, configurable: true });
   }
 }
 

@@ -463,7 +463,7 @@ test("a timer sees its date, at whatever fraction of a microsecond it was set", 
   }
 });
 
-test("a sandbox runs where performance.now is read-only, as in Node.js 18", () => {
+test("a sandbox runs where performance.now is read-only", () => {
   const program = `import * as ovid from "${LIBRARY}";
     Object.defineProperty(Object.getPrototypeOf(performance), "now", { writable: false });
     new ovid.Sandbox(class Idle extends ovid.Entity { act() {} }, "k").call.act();`;
