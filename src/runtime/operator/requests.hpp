@@ -71,7 +71,7 @@ struct Status {
     /// name of that gateway. An invalid certificate is among the warnings, because it keeps neither
     /// the box from being ready nor a file from being applied.
     std::map<std::string, std::string> unusable_gateways{};
-    bool has_starting_worker = false;  ///< True if that is one of the problems.
+    bool has_starting_worker = false;  ///< whether one problem is a starting worker
     static auto fields(auto& self) {
       return std::tie(self.layout, self.reports, self.problems, self.warnings);
     }
