@@ -7,6 +7,11 @@ import unittest
 from guide import BUILD
 from support import ROOT
 
+# std::format needs newer symbols of both libstdc++ and libgcc_s than Debian 12 has.
+FORMATTING_PROGRAM = """#include <print>
+int main() { std::print("{}", 1.5); }
+"""
+
 
 @unittest.skipUnless(all(map(shutil.which, ("dh", "help2man", "lintian"))),
                      "needs debhelper, help2man and lintian")
@@ -27,6 +32,13 @@ class Policy(unittest.TestCase):
         self.assertNotIn("start", postinst)
         self.assertRegex(prerm, r'"\$1" = remove .*\n.* stop .ovid.target')
         self.assertIn("daemon-reload", postrm)
+        self.check_that_a_host_needs_no_compiler()
+
+    def check_that_a_host_needs_no_compiler(self):
+        self.shell('dpkg-deb -x ovid_*.deb . && echo "$0" | '
+                   'c++ -std=c++23 -x c++ - -Wl,-rpath,"$PWD/usr/lib/ovid"', FORMATTING_PROGRAM)
+        # Without its cache, the loader finds none of the compiler's libraries.
+        self.assertEqual(self.shell("ld.so --inhibit-cache ./a.out"), "1.5")
 
 
 if __name__ == "__main__":
