@@ -347,13 +347,14 @@ app_dep = declare_dependency(link_with: libraries, dependencies: platform_dep)
 
 # The benchmark, also without main. It compares the store with SQLite if that is there.
 sqlite = dependency('sqlite3', include_type: 'system', required: false)
-# Its client of etcd.
+# Its client of etcd. Debian's Abseil includes <ciso646>, which has a #warning since C++20.
 grpc = dependency('grpc++', include_type: 'system', required: false)
+grpc_args = grpc.found() ? ['-DOVID_HAS_GRPC', '-Wno-cpp'] : []
 # A baseline for the mesh library. Debian ships no pkg-config file for it.
 nng = meson.get_compiler('cpp').find_library('nng', has_headers: 'nng/nng.h', required: false)
 bench = static_library('ovid_bench',
   [bench_files], build_by_default: false,
-  cpp_args: [sqlite.found() ? '-DOVID_HAS_SQLITE' : [], grpc.found() ? '-DOVID_HAS_GRPC' : [],
+  cpp_args: [sqlite.found() ? '-DOVID_HAS_SQLITE' : [], grpc_args,
     nng.found() ? '-DOVID_HAS_NNG' : []],
   dependencies: [app_dep, mesh_dep, cli11, grpc, nlohmann_json, nng, sqlite],
   override_options: split.get('bench', unity))
