@@ -6,15 +6,18 @@
 # is built only for the programs that link it.
 
 # Less optimization compiles faster: with g++, -O1 takes 0.76 of the time of -O2, and -Og 0.60.
-# `warm` is for code that is not on the path of a message, but may handle much data. `cold` is for
-# code that runs once for a command.
+# `warm` is for code that does little for each message, but may handle much data. `cold` is for code
+# that runs once for a command.
 warm = get_option('optimization') == '2' ? ['optimization=1'] : []
 cold = get_option('optimization') == '2' ? ['optimization=g'] : []
 
 # The libraries that -Dsplit names are compiled file by file, which shortens the build after an edit.
+# The option also takes the former names of libraries that are now part of others.
+merged_into = {'agents_kinds': 'agents', 'agents_legacy_json': 'agents', 'app_commands': 'app',
+  'verify_exec': 'verify', 'verify_maelstrom': 'verify'}
 split = {}
 foreach name : get_option('split')
-  split += {name: ['unity=off']}
+  split += {merged_into.get(name, name): ['unity=off']}
 endforeach
 
 # Meson ignores these among the default options of a subproject.
@@ -364,7 +367,7 @@ library_names = []
 foreach each : libraries + [sdk_mesh, bench]
   library_names += each.name().substring(5)
 endforeach
-foreach name : get_option('split')
+foreach name : split.keys()
   if name not in library_names
     error('-Dsplit: unknown library @0@; expected one of @1@'.format(name, ', '.join(library_names)))
   endif

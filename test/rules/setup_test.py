@@ -30,6 +30,15 @@ class SetupTest(unittest.TestCase):
         names = {pathlib.Path(command["file"]).name for command in commands}
         self.assertLessEqual({"chatroom.cpp", "election.cpp", "ovid_core-unity0.cpp"}, names)
 
+    def test_the_names_of_merged_libraries_still_split_their_sources(self):
+        self.configure("-Dsplit=agents_kinds,agents_legacy_json,app_commands,verify_exec,"
+                       "verify_maelstrom")
+        commands = json.loads((self.build / "compile_commands.json").read_bytes())
+        names = {pathlib.Path(command["file"]).name for command in commands}
+        for library in "agents", "app", "verify":
+            self.assertNotIn(f"ovid_{library}-unity0.cpp", names)
+        self.assertIn("apply_command.cpp", names)
+
     def test_an_unknown_library_is_refused(self):
         self.assertRegex(self.configure("-Dsplit=kvs"), "unknown library kvs; .* agents_kvs")
 
