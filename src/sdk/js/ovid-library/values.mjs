@@ -10,6 +10,9 @@
 
 import { fail, isObject, isRecord, RESULT_BYTES_MAX, show, Unstorable } from "./errors.mjs";
 
+// Without this feature, a reviver does not see the digits, and only long numbers would fail.
+if (!JSON.rawJSON) fail(`ovid-agents requires Node.js 26; this is ${process.version}`, Error);
+
 const MARK = '"$ovid":-0.0';
 const UNDEFINED = `{${MARK}}`;
 const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[-+.\deE]*|[[\]{},:]/g;

@@ -51,6 +51,11 @@ def test_the_package_has_the_version_of_ovid():
     assert json.loads((LIBRARY / "package.json").read_text())["version"] == version
 
 
+def test_the_import_fails_on_a_node_that_cannot_decode_long_numbers():
+    output = run(LIBRARY, "node", "-e", 'delete JSON.rawJSON; import("./ovid.mjs")', status=1)
+    assert "requires Node.js 26; this is v" in output
+
+
 def test_a_fresh_checkout_installs_the_files_that_npm_packs(backend, bank):
     shutil.rmtree(bank / "node_modules")
     npm(bank, "install")
