@@ -13,10 +13,11 @@ test('grading threephase as a student', python,
   args: ['-B', meson.project_source_root() / 'python' / 'grading.py', '--lab', 'threephase',
     '--process', meson.current_build_dir(), '--lab-timing', '--skip-extras'],
   depends: ovid_labs, suite: [regular_system, 'lab'], timeout: 900, priority: 2)
-foreach year : ['2016', '2019']
+# The master of 2016 gives a node only 1 s to start, so that test runs first and alone.
+foreach year, order : {'2016': {'is_parallel': false, 'priority': 3}, '2019': {'priority': 2}}
   test('grading threephase with the delays of ' + year, python,
     args: ['-B', meson.project_source_root() / 'python' / 'grading.py', '--lab', 'threephase',
       '--process', meson.current_build_dir(), '--lab-timing', '--dialect', year, '--strict',
       '--jobs', '12'],
-    depends: ovid_labs, suite: [nightly_system, 'lab'], timeout: 900, priority: 2)
+    depends: ovid_labs, suite: [nightly_system, 'lab'], timeout: 900, kwargs: order)
 endforeach
