@@ -68,7 +68,8 @@ def earlier_pass(stage: Stage) -> List[Result]:
 
 def is_expected(stage: Stage, skip: str) -> bool:
     patterns = runner.patterns_in(".ci/expected-skips.txt")
-    return LIST_OF[stage] == "quick" or any(re.search(pattern, skip) for pattern in patterns)
+    return LIST_OF[stage] == "quick" or any(re.search(pattern, f"{stage.name}: {skip}")
+                                            for pattern in patterns)
 
 
 def has_unexpected_skips(stage: Stage, results: List[Result]) -> bool:

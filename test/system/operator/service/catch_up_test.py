@@ -34,7 +34,7 @@ class CatchUp(unittest.TestCase):
             self.await_health(service)
             self.assertEqual(len({each["bytes"] for each in groups_of(service)[0]["replicas"]}), 1)
             if SANITIZED:
-                self.skipTest("the sanitizer multiplies the memory")
+                self.skipTest("a sanitizer multiplies the memory")
             for box in "abc":
                 self.assertLess(service.processes[box].peak_kib() << 10, PEAK_BYTES_MAX, box)
 
