@@ -115,6 +115,7 @@ class Keys(Case):
         for command in (["keys"], ["deploy", "--to", "systemd", "-o", "new/out"]):
             trace = subprocess.run(
                 ["strace", "-y", "-e", "mkdir,mkdirat,fsync", OVID, *command, self.grid.file],
+                env={**os.environ, "LSAN_OPTIONS": "detect_leaks=0"},  # It fails under ptrace.
                 cwd=self.grid.directory, capture_output=True, text=True).stderr
             if "ptrace" in trace.lower():
                 self.skipTest("strace cannot trace here")
