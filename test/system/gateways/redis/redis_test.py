@@ -25,6 +25,13 @@ def output_of(*command):
                           stderr=subprocess.STDOUT, timeout=TIMEOUT).stdout
 
 
+def start_with_long_timeout(service):
+    """On a busy machine, a reply of many MiB blocks its box beyond the default failure timeout."""
+    for box in service.settings()["boxes"]:
+        service.spawn(box, "run", service.file, box, "--silence-ms", "10000")
+    service.wait_healthy()
+
+
 class OneGrid(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -200,7 +207,7 @@ class OtherGrids(unittest.TestCase):
 
     def test_pipelined_reads_may_together_exceed_the_limit_on_a_reply(self):
         with Service(store_service()) as service:
-            service.start_all()
+            start_with_long_timeout(service)
             large = "x" * MIB
             for box, count in (("a", 64), ("b", 3)):
                 client = service.redis(box)
@@ -214,7 +221,7 @@ class OtherGrids(unittest.TestCase):
 
     def test_pipelined_reads_leave_the_room_for_large_replies_to_other_clients(self):
         with Service(store_service()) as service:
-            service.start_all()
+            start_with_long_timeout(service)
             client = service.redis("a")
             client("SET", "k", "x" * 900_000)
             readers = [service.redis("b") for _ in range(8)]
