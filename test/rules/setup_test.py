@@ -20,21 +20,23 @@ class SetupTest(unittest.TestCase):
                               env={**os.environ, **environment}, capture_output=True,
                               text=True).stdout
 
+    def compiled_files(self):
+        commands = json.loads((self.build / "compile_commands.json").read_bytes())
+        return {pathlib.Path(command["file"]).name for command in commands}
+
     def test_one_error_names_all_missing_packages(self):
         output = self.configure("-Dtests=enabled", PKG_CONFIG="false", CMAKE="false")
         self.assertRegex(output, "ERROR.* libzmq3-dev cppzmq-dev .*libcli11-dev .*libgtest-dev")
 
     def test_only_the_named_libraries_are_split(self):
         self.configure("-Dsplit=labs,replication_cluster")
-        commands = json.loads((self.build / "compile_commands.json").read_bytes())
-        names = {pathlib.Path(command["file"]).name for command in commands}
+        names = self.compiled_files()
         self.assertLessEqual({"chatroom.cpp", "election.cpp", "ovid_core-unity0.cpp"}, names)
 
     def test_the_names_of_merged_libraries_still_split_their_sources(self):
         self.configure("-Dsplit=agents_kinds,agents_legacy_json,app_commands,verify_exec,"
                        "verify_maelstrom")
-        commands = json.loads((self.build / "compile_commands.json").read_bytes())
-        names = {pathlib.Path(command["file"]).name for command in commands}
+        names = self.compiled_files()
         for library in "agents", "app", "verify":
             self.assertNotIn(f"ovid_{library}-unity0.cpp", names)
         self.assertIn("apply_command.cpp", names)

@@ -66,6 +66,7 @@ class Cluster(contextlib.ExitStack):
         self.environment = {**os.environ, "XDG_RUNTIME_DIR": str(self.directory)}
         self.machines = machines or {}
         self.processes = {}
+        self.box_options = ()
         self.terminals = {}
         self.push(self._shut_down)
         if agents:
@@ -110,7 +111,7 @@ class Cluster(contextlib.ExitStack):
 
     def start(self, *boxes):
         for box in boxes:
-            self.spawn(box, "run", self.file, box)
+            self.spawn(box, "run", self.file, box, *self.box_options)
 
     def ask(self, box, line):
         return self.terminals[box].ask(line)

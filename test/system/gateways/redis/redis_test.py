@@ -14,6 +14,8 @@ from support.resp import ReplyError
 from support.service import Service
 
 MIB = 1 << 20
+# On a busy machine, a reply of many MiB blocks its box beyond the default failure timeout.
+LONG_TIMEOUT = ("--silence-ms", "10000")
 REDIS_PY = """
 client = redis.Redis("127.0.0.1", 6381, client_name="test")
 print(client.pipeline().set("n", 1).incr("n").get("none").execute(), list(client.scan_iter()))
@@ -23,13 +25,6 @@ print(client.pipeline().set("n", 1).incr("n").get("none").execute(), list(client
 def output_of(*command):
     return subprocess.run(command, check=True, text=True, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, timeout=TIMEOUT).stdout
-
-
-def start_with_long_timeout(service):
-    """On a busy machine, a reply of many MiB blocks its box beyond the default failure timeout."""
-    for box in service.settings()["boxes"]:
-        service.spawn(box, "run", service.file, box, "--silence-ms", "10000")
-    service.wait_healthy()
 
 
 class OneGrid(unittest.TestCase):
@@ -207,7 +202,8 @@ class OtherGrids(unittest.TestCase):
 
     def test_pipelined_reads_may_together_exceed_the_limit_on_a_reply(self):
         with Service(store_service()) as service:
-            start_with_long_timeout(service)
+            service.box_options = LONG_TIMEOUT
+            service.start_all()
             large = "x" * MIB
             for box, count in (("a", 64), ("b", 3)):
                 client = service.redis(box)
@@ -221,7 +217,8 @@ class OtherGrids(unittest.TestCase):
 
     def test_pipelined_reads_leave_the_room_for_large_replies_to_other_clients(self):
         with Service(store_service()) as service:
-            start_with_long_timeout(service)
+            service.box_options = LONG_TIMEOUT
+            service.start_all()
             client = service.redis("a")
             client("SET", "k", "x" * 900_000)
             readers = [service.redis("b") for _ in range(8)]

@@ -104,9 +104,8 @@ def test_the_simulator_names_a_message_for_several_shards(service):
 def test_boxes_log_and_count_each_message_once(service, replicas):
     define(service, connect="worker", replicas=replicas, attrs={"early": 100, "burst": 40})
     # The burst blocks its box, and a new leader would start the agent again.
-    for box in "abc":
-        service.spawn(box, "run", service.file, box, "--silence-ms", "30000")
-    service.wait_healthy()
+    service.box_options = ("--silence-ms", "30000")
+    service.start_all()
     wait_until(lambda: logged(service, UNACKNOWLEDGED), "the warning")
     assert (logged(service, HELD), logged(service, UNACKNOWLEDGED)) == ([84], [16 + 40])
     assert counted(service) == 140
