@@ -41,11 +41,8 @@ def previous(tmp_path_factory: pytest.TempPathFactory) -> Iterator[dict[str, Lib
 
 def is_excused(language: str, name: str, today: Any, before: Any) -> bool:
     """Whether a member of a reply differs only in its paths, or as intended since that release."""
-    if (language, name) == ("js", "log"):
-        # That release counted a gather as a round of a spin, so it may warn in an earlier step.
-        today, before = ([each for each in log or [] if SPIN not in each["text"]]
-                         for log in (today, before))
-        return bool(today == before)
+    if (language, name) == ("js", "log"):  # That release counted a gather as a round of a spin.
+        return (today or []) == [each for each in before or [] if SPIN not in each["text"]]
     if name not in ("error", "traceback") or not (today and before):
         return False
     today, before = CHECKOUT.sub("", today), CHECKOUT.sub("", before)
